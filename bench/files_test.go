@@ -122,13 +122,13 @@ func compareFiles(b *testing.B, kubo, ours *filesSide, rounds int) {
 
 // times makes the requests of a round and returns their times. First it syncs all disks, so that
 // the requests do not wait for the other side's writes.
-func (w filesOperation) times(b *testing.B, s *filesSide, round int) (took []time.Duration) {
+func (o filesOperation) times(b *testing.B, s *filesSide, round int) (took []time.Duration) {
 	b.Helper()
 	syscall.Sync()
-	for n := range w.count {
+	for n := range o.count {
 		began := time.Now()
-		if err := w.do(s, round*w.count+n); err != nil {
-			b.Fatalf("%s: %s: %v", s.name, w.what, err)
+		if err := o.do(s, round*o.count+n); err != nil {
+			b.Fatalf("%s: %s: %v", s.name, o.what, err)
 		}
 		took = append(took, time.Since(began))
 	}

@@ -155,61 +155,61 @@ type pinLoad struct {
 func startWrites(b *testing.B, s *side) *pinLoad {
 	b.Helper()
 	const clients, blocks = 64, 64
-	w := &pinLoad{side: s}
+	l := &pinLoad{side: s}
 	cids := s.importBlocks(b, clients*blocks)
 	ctx, cancel := context.WithCancel(b.Context())
 	var g errgroup.Group
 	for client := range clients {
 		own := cids[client*blocks:][:blocks]
-		g.Go(func() error { return w.write(ctx, client, own) })
+		g.Go(func() error { return l.write(ctx, client, own) })
 	}
-	w.stop = sync.OnceFunc(func() {
+	l.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := g.Wait(); err != nil {
 			b.Error(err)
 		}
 	})
-	b.Cleanup(w.stop)
-	return w
+	b.Cleanup(l.stop)
+	return l
 }
 
 // write runs a client, which uses the hosts in turn.
-func (w *pinLoad) write(ctx context.Context, client int, own []string) error {
+func (l *pinLoad) write(ctx context.Context, client int, own []string) error {
 	for n := 0; ctx.Err() == nil; n++ {
-		host := (client + n) % len(w.side.hosts)
-		if err := w.side.pin(host, own[n%len(own)]); err != nil {
+		host := (client + n) % len(l.side.hosts)
+		if err := l.side.pin(host, own[n%len(own)]); err != nil {
 			return err
 		}
-		w.done.Add(1)
+		l.done.Add(1)
 		if n < len(own)/2 {
 			continue
 		}
-		if err := w.side.unpin(host, own[(n+len(own)/2)%len(own)]); err != nil {
+		if err := l.side.unpin(host, own[(n+len(own)/2)%len(own)]); err != nil {
 			return err
 		}
-		w.done.Add(1)
+		l.done.Add(1)
 	}
 	return nil
 }
 
 // window measures the peers for windowLength while they are observed in this way.
-func (w *pinLoad) window(b *testing.B, client *tracingTransport, how observationMode) usage {
+func (l *pinLoad) window(b *testing.B, client *tracingTransport, how observationMode) usage {
 	b.Helper()
 	client.every.Store(how.traced)
 	ctx, cancel := context.WithTimeout(b.Context(), windowLength)
 	defer cancel()
-	before, written := w.side.mark(b), w.done.Load()
+	before, written := l.side.mark(b), l.done.Load()
 	var scrapers sync.WaitGroup
 	if how.scraped {
-		for _, h := range w.side.hosts {
+		for _, h := range l.side.hosts {
 			scrapers.Go(func() { scrape(ctx, b, h.rpc+"/metrics") })
 		}
 	}
 	<-ctx.Done()
 	scrapers.Wait()
-	after := w.side.mark(b)
+	after := l.side.mark(b)
 	u := usage{cpu: after.cpu - before.cpu, took: after.at.Sub(before.at),
-		writes: w.done.Load() - written}
+		writes: l.done.Load() - written}
 	if u.writes == 0 {
 		b.Fatalf("measure %q: no write was acknowledged within %s", how.name, windowLength)
 	}

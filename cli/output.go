@@ -45,15 +45,15 @@ type errWriter struct {
 }
 
 // Write implements io.Writer.
-func (k *errWriter) Write(p []byte) (int, error) {
-	if k.err != nil {
-		return 0, k.err
+func (w *errWriter) Write(p []byte) (int, error) {
+	if w.err != nil {
+		return 0, w.err
 	}
-	n, err := k.w.Write(p)
+	n, err := w.w.Write(p)
 	if err != nil {
-		k.err = fmt.Errorf("print the result: %w", err)
+		w.err = fmt.Errorf("print the result: %w", err)
 	}
-	return n, k.err
+	return n, w.err
 }
 
 // Output returns the writer for raw results, such as the content of a file.

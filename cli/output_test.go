@@ -34,11 +34,11 @@ func TestTable(t *testing.T) {
 // A failed write is an error.
 func TestFullOutput(t *testing.T) {
 	full := errors.New("no space left")
-	k := &errWriter{w: failing{full}}
-	s := &Session{out: k, Progress: &Progress{}}
+	w := &errWriter{w: failing{full}}
+	s := &Session{out: w, Progress: &Progress{}}
 	s.Printf("lost")
-	if !errors.Is(k.err, full) {
-		t.Errorf("got %v", k.err)
+	if !errors.Is(w.err, full) {
+		t.Errorf("got %v", w.err)
 	}
 	if err := s.PrintJSON(1); !errors.Is(err, full) {
 		t.Errorf("got %v", err)

@@ -19,25 +19,25 @@ type testEnv struct {
 	runs []runfile.Peer
 }
 
-func (s testEnv) globals(t *testing.T, g Globals) *Globals {
+func (e testEnv) globals(t *testing.T, g Globals) *Globals {
 	t.Helper()
 	home := t.TempDir()
 	env := map[string]string{"HOME": home}
-	for name, value := range s.env {
+	for name, value := range e.env {
 		env[name] = value
 	}
-	if s.file != "" {
+	if e.file != "" {
 		path := filepath.Join(home, ".config", "underlay", "client.yaml")
-		if s.mode == 0 {
-			s.mode = 0o600
+		if e.mode == 0 {
+			e.mode = 0o600
 		}
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(s.file),
-			s.mode)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(e.file),
+			e.mode)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	g.env.Lookup = func(name string) (string, bool) { v, ok := env[name]; return v, ok }
-	for _, p := range s.runs {
+	for _, p := range e.runs {
 		entry, err := runfile.Announce(runfile.Dirs(g.env.Lookup)[0], p)
 		if err != nil {
 			t.Fatal(err)

@@ -40,7 +40,7 @@ type candidate struct {
 }
 
 // isNew reports whether the member is neither a voter nor marked as a spare.
-func (m candidate) isNew() bool { return !m.voter && !m.spare }
+func (c candidate) isNew() bool { return !c.voter && !c.spare }
 
 // candidates returns the members, according to raft's latest configuration.
 func (s *succession) candidates(ctx context.Context, state *autopilot.State) ([]candidate, error) {

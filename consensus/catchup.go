@@ -17,19 +17,19 @@ func (g *raftGuard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 // sentSnapshot is a snapshot that the leader has begun to send to a member.
 type sentSnapshot struct{ index, leaderTerm uint64 }
 
-func (n *followerTracker) recordSnapshot(id raft.ServerID, s sentSnapshot) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.snapshots[id] = s
+func (t *followerTracker) recordSnapshot(id raft.ServerID, s sentSnapshot) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.snapshots[id] = s
 }
 
 // reached returns the last entry that a member has acknowledged in a term, or is getting with a
 // snapshot. It returns 0 if there is none.
-func (n *followerTracker) reached(id raft.ServerID, term uint64) uint64 {
-	acknowledged := n.lastAcknowledged(id, term)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if s := n.snapshots[id]; s.leaderTerm == term {
+func (t *followerTracker) reached(id raft.ServerID, term uint64) uint64 {
+	acknowledged := t.lastAcknowledged(id, term)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if s := t.snapshots[id]; s.leaderTerm == term {
 		return max(acknowledged, s.index)
 	}
 	return acknowledged

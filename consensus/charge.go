@@ -24,21 +24,21 @@ type chargedCall struct {
 }
 
 // addBefore adds an operation that the caller's operation i needs.
-func (b *chargedCall) addBefore(i int, op pinset.Op) {
-	b.extra = append(b.extra, op)
-	b.neededBy = append(b.neededBy, i)
+func (c *chargedCall) addBefore(i int, op pinset.Op) {
+	c.extra = append(c.extra, op)
+	c.neededBy = append(c.neededBy, i)
 }
 
 // results extracts the results of the caller's operations from errs, which include those of the
 // extra operations. The error of an extra operation is reported for the operation that needed it.
-func (b *chargedCall) results(errs []error) []error {
-	own := errs[len(b.extra):]
-	for i, err := range errs[:len(b.extra)] {
-		if errors.Is(err, ErrConflict) && isInterimGuard(b.extra[i]) {
+func (c *chargedCall) results(errs []error) []error {
+	own := errs[len(c.extra):]
+	for i, err := range errs[:len(c.extra)] {
+		if errors.Is(err, ErrConflict) && isInterimGuard(c.extra[i]) {
 			err = errStaleLimit
 		}
 		if err != nil && !errors.Is(err, ErrNotApplied) {
-			own[b.neededBy[i]] = err
+			own[c.neededBy[i]] = err
 		}
 	}
 	return own
@@ -47,10 +47,10 @@ func (b *chargedCall) results(errs []error) []error {
 // charge returns ops as a chargedCall. If the payer has a quota, the pins are charged to it.
 func (q *Quotas) charge(ctx context.Context, o CommitOptions,
 	ops []pinset.Op) (*chargedCall, error) {
-	b := &chargedCall{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
+	c := &chargedCall{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
 	payer := o.PayerFor(ctx)
 	for i, op := range ops {
-		b.frees = b.frees || op.Kind == pinset.OpUnpin
+		c.frees = c.frees || op.Kind == pinset.OpUnpin
 		if op.Kind != pinset.OpPin || !payer.Limited() && !op.Recounts() {
 			continue
 		}
@@ -58,41 +58,41 @@ func (q *Quotas) charge(ctx context.Context, o CommitOptions,
 		if err != nil {
 			return nil, err
 		}
-		if err := q.markUnsettled(b, i, change); err != nil {
+		if err := q.markUnsettled(c, i, change); err != nil {
 			return nil, err
 		}
-		b.frees = b.frees || change.releases()
+		c.frees = c.frees || change.releases()
 		if payer.Limited() && !change.releases() {
-			b.changes[i] = change
+			c.changes[i] = change
 		}
 	}
-	if o.Atomic && len(b.changes) > 0 {
+	if o.Atomic && len(c.changes) > 0 {
 		var err error
-		payer, err = q.limitsFor(ctx, b, payer)
+		payer, err = q.limitsFor(ctx, c, payer)
 		if err != nil {
 			return nil, err
 		}
 	}
 	for i := range ops {
-		if change, ok := b.changes[i]; ok {
-			q.chargePin(ctx, b, i, change, payer)
+		if change, ok := c.changes[i]; ok {
+			q.chargePin(ctx, c, i, change, payer)
 		}
 	}
-	return b, nil
+	return c, nil
 }
 
 // limitsFor returns the payer with the quota limits that apply to an atomic call.
-func (q *Quotas) limitsFor(ctx context.Context, b *chargedCall, payer Owner) (Owner, error) {
+func (q *Quotas) limitsFor(ctx context.Context, c *chargedCall, payer Owner) (Owner, error) {
 	all, err := q.machine.Account(payer.Name)
 	if err != nil {
 		return payer, err
 	}
-	if b.options.Interim {
-		payer = payer.withMorePins(b.options.ExtraPins)
-	} else if b.dependsOnInterim(payer, all) {
-		return q.limitsWithInterim(ctx, b, payer)
+	if c.options.Interim {
+		payer = payer.withMorePins(c.options.ExtraPins)
+	} else if c.dependsOnInterim(payer, all) {
+		return q.limitsWithInterim(ctx, c, payer)
 	}
-	if b.frees {
+	if c.frees {
 		payer = payer.atLeast(all)
 	}
 	return payer, nil
@@ -113,7 +113,7 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 // markUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
 // so only if the call's operation i would make the state machine record a size of 0 for those
 // charges.
-func (q *Quotas) markUnsettled(b *chargedCall, i int, change pinChange) error {
+func (q *Quotas) markUnsettled(c *chargedCall, i int, change pinChange) error {
 	if !change.op.Recounts() {
 		return nil
 	}
@@ -122,18 +122,18 @@ func (q *Quotas) markUnsettled(b *chargedCall, i int, change pinChange) error {
 		return err
 	}
 	for _, op := range notes {
-		b.addBefore(i, op)
+		c.addBefore(i, op)
 	}
 	return nil
 }
 
 // chargePin attaches the payer's charge to the pin operation at index i of a call.
-func (q *Quotas) chargePin(ctx context.Context, b *chargedCall, i int, change pinChange,
+func (q *Quotas) chargePin(ctx context.Context, c *chargedCall, i int, change pinChange,
 	payer Owner) {
-	op := b.ops[i]
+	op := c.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
 	size, known := op.KnownSize()
-	shrinks := known && b.options.Atomic && change.becomesDirect()
+	shrinks := known && c.options.Atomic && change.becomesDirect()
 	measured := payer.MaxBytes > 0 && (known || q.pinSize != nil) && (shrinks || change.needsSize())
 	if measured && !known {
 		size, known = q.pinSize(ctx, op.Pin, payer.MaxBytes)
@@ -149,17 +149,17 @@ func (q *Quotas) chargePin(ctx context.Context, b *chargedCall, i int, change pi
 		charge.Bytes, charge.Known = max(charge.Bytes, change.own.Bytes), true
 		var drop pinset.Op
 		drop, op = op.RechargeOps(payer.Name)
-		b.addBefore(i, drop)
+		c.addBefore(i, drop)
 	case !measured, stale && !shrinks && charge.Known && charge.Bytes <= change.own.Bytes:
-	case shrinks, stale && charge.Known && b.options.Atomic:
+	case shrinks, stale && charge.Known && c.options.Atomic:
 		var drop pinset.Op
 		drop, op = op.RechargeOps(payer.Name)
-		b.addBefore(i, drop)
+		c.addBefore(i, drop)
 	case stale, op.Recounts() && !charge.Known:
-		b.addBefore(i, markProvisionalOp(op.Pin.Cid, payer.Name))
+		c.addBefore(i, markProvisionalOp(op.Pin.Cid, payer.Name))
 	}
 	op.Bytes = charge.Bytes
-	b.ops[i] = op.WithCharge(charge)
+	c.ops[i] = op.WithCharge(charge)
 }
 
 // pinChange describes how a pin operation affects one account, compared with this peer's applied

@@ -54,10 +54,10 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 
 // recordContact records whether a call has reached a member. After a failure the member may have
 // restarted, and forgotten the commit index.
-func (n *followerTracker) recordContact(id raft.ServerID, ok bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if f := n.followers[id]; f != nil {
+func (t *followerTracker) recordContact(id raft.ServerID, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.followers[id]; f != nil {
 		f.unreachable = !ok
 		if f.unreachable {
 			f.commitNotice.LeaderCommitIndex = 0
@@ -69,25 +69,25 @@ func (n *followerTracker) recordContact(id raft.ServerID, ok bool) {
 }
 
 // recordAck records a successful append.
-func (n *followerTracker) recordAck(id raft.ServerID, target raft.ServerAddress,
+func (t *followerTracker) recordAck(id raft.ServerID, target raft.ServerAddress,
 	req raft.AppendEntriesRequest) {
 	if last := len(req.Entries) - 1; last >= 0 {
 		req.PrevLogEntry, req.PrevLogTerm = req.Entries[last].Index, req.Entries[last].Term
 	}
 	req.Entries = nil
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry)
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	now := time.Now()
-	n.followers[id] = &follower{target: target, commitNotice: req, replied: now,
+	t.followers[id] = &follower{target: target, commitNotice: req, replied: now,
 		confirmed: req.LeaderCommitIndex, confirmedAt: now}
 }
 
 // lastAcknowledged returns the last entry that a member has acknowledged in a term, or 0.
-func (n *followerTracker) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if f := n.followers[id]; f != nil && f.commitNotice.Term == term {
+func (t *followerTracker) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.followers[id]; f != nil && f.commitNotice.Term == term {
 		return f.commitNotice.PrevLogEntry
 	}
 	return 0

@@ -76,14 +76,14 @@ func (g *raftGuard) sendOnce(id raft.ServerID, target raft.ServerAddress,
 }
 
 // takeEarly returns the early append to a follower if it begins with the same entry as req.
-func (n *followerTracker) takeEarly(id raft.ServerID, req *raft.AppendEntriesRequest) *sentAppend {
+func (t *followerTracker) takeEarly(id raft.ServerID, req *raft.AppendEntriesRequest) *sentAppend {
 	if len(req.Entries) == 0 {
 		return nil
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	a := n.early[id]
-	delete(n.early, id)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := t.early[id]
+	delete(t.early, id)
 	if a == nil || a.req.Term != req.Term || a.req.PrevLogEntry != req.PrevLogEntry {
 		return nil
 	}

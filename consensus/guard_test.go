@@ -57,8 +57,8 @@ func (memLog) IsMonotonic() bool { return true }
 // fixedProgress is a raftProgress that never changes.
 type fixedProgress struct{ term, committed uint64 }
 
-func (s fixedProgress) CurrentTerm() uint64 { return s.term }
-func (s fixedProgress) CommitIndex() uint64 { return s.committed }
+func (p fixedProgress) CurrentTerm() uint64 { return p.term }
+func (p fixedProgress) CommitIndex() uint64 { return p.committed }
 
 func (fixedProgress) GetConfiguration() raft.ConfigurationFuture { panic("only a leader needs it") }
 

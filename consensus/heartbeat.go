@@ -25,12 +25,12 @@ const (
 
 // holdHeartbeat delays a heartbeat until the first tick after the member's last response. It
 // returns immediately for any other append.
-func (n *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntriesRequest) {
+func (t *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	if !isHeartbeat(req) {
 		return
 	}
-	released := n.released.Next()
-	if wait := n.untilTick(id, req.Term); wait > 0 {
+	released := t.released.Next()
+	if wait := t.untilTick(id, req.Term); wait > 0 {
 		select {
 		case <-time.After(wait):
 		case <-released:
@@ -40,39 +40,39 @@ func (n *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntrie
 
 // untilTick returns how long a heartbeat of the given term can wait. It cannot wait if the member
 // is not known to follow, or if releaseHeartbeats was called within the last Heartbeat.
-func (n *followerTracker) untilTick(id raft.ServerID, term uint64) time.Duration {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	f := n.followers[id]
+func (t *followerTracker) untilTick(id raft.ServerID, term uint64) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.followers[id]
 	if f == nil || f.unreachable || f.commitNotice.Term != term ||
-		time.Since(n.releasedAt) < n.heartbeat {
+		time.Since(t.releasedAt) < t.heartbeat {
 		return 0
 	}
-	tick := n.heartbeat / ticksPerHeartbeat
+	tick := t.heartbeat / ticksPerHeartbeat
 	return tick - f.replied.Sub(f.replied.Truncate(tick)) - time.Since(f.replied)
 }
 
 // releaseHeartbeats releases the heartbeats that are held back, and holds none back for one
 // Heartbeat. Call it before waiting for responses to heartbeats.
-func (n *followerTracker) releaseHeartbeats() {
-	n.mu.Lock()
-	n.releasedAt = time.Now()
-	n.mu.Unlock()
-	n.released.Wake()
+func (t *followerTracker) releaseHeartbeats() {
+	t.mu.Lock()
+	t.releasedAt = time.Now()
+	t.mu.Unlock()
+	t.released.Wake()
 }
 
 // isRedundant reports whether an append need not be sent, because the member has acknowledged the
 // same state. raft counts the append as contact with the member, so that member must have responded
 // within the last tick. An isolated leader thus still steps down before another one is elected.
-func (n *followerTracker) isRedundant(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
+func (t *followerTracker) isRedundant(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
 	if len(req.Entries) > 0 || isHeartbeat(req) {
 		return false
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	f := n.followers[id]
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.followers[id]
 	return f != nil && f.commitNotice.Term == req.Term &&
 		f.commitNotice.PrevLogEntry == req.PrevLogEntry &&
-		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < n.heartbeat/ticksPerHeartbeat &&
-		time.Since(f.confirmedAt) < repeatBeats*n.heartbeat
+		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < t.heartbeat/ticksPerHeartbeat &&
+		time.Since(f.confirmedAt) < repeatBeats*t.heartbeat
 }

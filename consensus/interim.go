@@ -102,51 +102,51 @@ func (o Owner) withMorePins(more uint64) Owner {
 // dependsOnInterim reports whether interim pins can affect a call: the account would exceed MaxPins
 // if they counted, or the call changes a pin that may be interim. Most calls thus skip the search
 // for interim pins.
-func (b *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
+func (c *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
 	if payer.MaxPins == 0 {
 		return false
 	}
-	for _, change := range b.changes {
+	for _, change := range c.changes {
 		if change.own.Account != "" {
 			return true
 		}
 	}
-	return all.Pins+uint64(len(b.changes)) > payer.MaxPins
+	return all.Pins+uint64(len(c.changes)) > payer.MaxPins
 }
 
 // mayFitNow reports whether a call refused with ErrOverPins might succeed if it is charged again
 // with the latest usage.
-func (b *chargedCall) mayFitNow(payer Owner, usage accountUsage) bool {
+func (c *chargedCall) mayFitNow(payer Owner, usage accountUsage) bool {
 	// The call has no charged pin, so charging it again would change nothing.
-	if len(b.changes) == 0 {
+	if len(c.changes) == 0 {
 		return false
 	}
-	return len(usage.interim.Before) > b.interimPins ||
-		usage.Pins+uint64(len(b.changes)) <= payer.MaxPins
+	return len(usage.interim.Before) > c.interimPins ||
+		usage.Pins+uint64(len(c.changes)) <= payer.MaxPins
 }
 
 // limitsWithInterim returns the payer with MaxPins raised by the number of its interim pins. It
 // marks the changes that turn an interim pin into an ordinary one.
-func (q *Quotas) limitsWithInterim(ctx context.Context, b *chargedCall,
+func (q *Quotas) limitsWithInterim(ctx context.Context, c *chargedCall,
 	payer Owner) (Owner, error) {
-	usage, err := q.usageOf(ctx, payer.Name, b.ops)
+	usage, err := q.usageOf(ctx, payer.Name, c.ops)
 	if err != nil {
 		return payer, err
 	}
 	interim, last := usage.interim, 0
-	for i, change := range b.changes {
+	for i, change := range c.changes {
 		id := change.op.Pin.Cid
 		change.endsInterim = interim.Before[id] && !interim.After[id]
-		b.changes[i] = change
-		b.frees = b.frees || change.endsInterim
+		c.changes[i] = change
+		c.frees = c.frees || change.endsInterim
 		last = max(last, i)
 	}
-	b.interimPins = len(interim.Before)
-	if b.frees {
+	c.interimPins = len(interim.Before)
+	if c.frees {
 		payer = payer.atLeast(usage.Account)
 	}
 	if len(interim.Before)+len(interim.After) > 0 {
-		b.addBefore(last, EndInterimOp(payer.Name).IfRevision(usage.revision))
+		c.addBefore(last, EndInterimOp(payer.Name).IfRevision(usage.revision))
 	}
 	return payer.withMorePins(uint64(len(interim.After))), nil
 }

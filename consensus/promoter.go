@@ -104,14 +104,14 @@ func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID
 // health returns a member's condition. A member is stable once it has been healthy for stableAfter.
 // Autopilot's own check is not enough, because it reports a silent member as healthy until that
 // member's log lags behind.
-func (s *succession) health(m candidate, stableAfter time.Duration) voters.Health {
+func (s *succession) health(c candidate, stableAfter time.Duration) voters.Health {
 	switch {
-	case m.silence > lostAfter*s.d.opts.Stabilization:
+	case c.silence > lostAfter*s.d.opts.Stabilization:
 		return voters.Lost
-	case m.silence > 0:
+	case c.silence > 0:
 		return voters.Silent
-	case m.server.Health.IsStable(time.Now(), stableAfter) &&
-		time.Since(s.d.returnedAt(m.server.Server.ID)) >= stableAfter:
+	case c.server.Health.IsStable(time.Now(), stableAfter) &&
+		time.Since(s.d.returnedAt(c.server.Server.ID)) >= stableAfter:
 		return voters.Stable
 	}
 	return voters.Responsive

@@ -165,7 +165,7 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
 // atomic call instead gets errStaleLimit, which causes a retry, if interim pins may have caused the
 // refusal.
-func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, b *chargedCall,
+func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, c *chargedCall,
 	done Commit) {
 	for i, err := range done.Errs {
 		if !errors.Is(err, ErrOverPins) && !errors.Is(err, ErrOverBytes) {
@@ -174,7 +174,7 @@ func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, b *charg
 		// Wait for the entry, so that the error shows the current usage. If the wait fails, it shows an
 		// older usage.
 		_ = q.waitApplied(ctx, done.Index)
-		full := q.OverBytes(account, b.ops[i].Bytes)
+		full := q.OverBytes(account, c.ops[i].Bytes)
 		full.err = err
 		done.Errs[i] = full
 		if !errors.Is(err, ErrOverPins) {
@@ -184,7 +184,7 @@ func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, b *charg
 		// includes them.
 		if usage, err := q.usageOf(ctx, account.Name, nil); err == nil {
 			full.Usage = usage.Account
-			if b.options.Atomic && !b.options.Interim && b.mayFitNow(account, usage) {
+			if c.options.Atomic && !c.options.Interim && c.mayFitNow(account, usage) {
 				done.Errs[i] = errStaleLimit
 			}
 		}

@@ -53,24 +53,24 @@ type counters struct {
 }
 
 // countSnapshot counts a completed snapshot.
-func (n *counters) countSnapshot(bytes int64) {
-	n.snapshotBytes.Store(bytes)
-	n.snapshotBytesWritten.Add(bytes)
+func (c *counters) countSnapshot(bytes int64) {
+	c.snapshotBytes.Store(bytes)
+	c.snapshotBytesWritten.Add(bytes)
 }
 
 // end counts the outcome of a call's operations.
-func (n *counters) end(operations int, done Commit, err error) {
+func (c *counters) end(operations int, done Commit, err error) {
 	ops := uint64(operations)
-	n.proposed.Add(ops)
+	c.proposed.Add(ops)
 	if err != nil {
-		n.failed.Add(ops)
+		c.failed.Add(ops)
 		return
 	}
 	for _, refused := range done.Errs {
 		if refused != nil {
-			n.refused.Add(1)
+			c.refused.Add(1)
 		} else {
-			n.committed.Add(1)
+			c.committed.Add(1)
 		}
 	}
 }

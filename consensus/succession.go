@@ -123,9 +123,9 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 		return failed
 	}
 	for _, old := range all {
-		heirs := slices.DeleteFunc(slices.Clone(all), func(m candidate) bool {
-			return !s.inherits(all, old, m) ||
-				!m.server.Health.IsStable(now, conf.ServerStabilizationTime)
+		heirs := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool {
+			return !s.inherits(all, old, c) ||
+				!c.server.Health.IsStable(now, conf.ServerStabilizationTime)
 		})
 		if len(heirs) == 0 {
 			continue
@@ -155,7 +155,7 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 // explains the doubt. It stores any result of Options.CheckGone in goneResults.
 func (s *succession) checkGone(ctx context.Context, all []candidate, old candidate,
 	heirs []candidate, goneResults map[peer.ID]goneResult) error {
-	if slices.ContainsFunc(heirs, func(m candidate) bool { return s.replaced(all, old, m) }) {
+	if slices.ContainsFunc(heirs, func(c candidate) bool { return s.replaced(all, old, c) }) {
 		return nil
 	}
 	goneResults[old.id] = s.checkGoneCached(ctx, old)
@@ -165,23 +165,23 @@ func (s *succession) checkGone(ctx context.Context, all []candidate, old candida
 // checkGoneCached returns the result of Options.CheckGone for a silent member. While the member's
 // record is unchanged, it caches a nil result indefinitely, and an error for the duration of
 // Options.Stabilization.
-func (s *succession) checkGoneCached(ctx context.Context, m candidate) goneResult {
-	last, cached := s.goneResults[m.id]
-	if cached && last.record == string(m.record.Record) &&
+func (s *succession) checkGoneCached(ctx context.Context, c candidate) goneResult {
+	last, cached := s.goneResults[c.id]
+	if cached && last.record == string(c.record.Record) &&
 		(last.err == nil || time.Since(last.at) < s.d.opts.Stabilization) {
 		return last
 	}
-	err := s.d.opts.CheckGone(ctx, m.record)
-	return goneResult{string(m.record.Record), time.Now(), err}
+	err := s.d.opts.CheckGone(ctx, c.record)
+	return goneResult{string(c.record.Record), time.Now(), err}
 }
 
 // withGone adds a member whose machine is gone to the members to remove.
-func withGone(failed *autopilot.FailedServers, m candidate) *autopilot.FailedServers {
-	gone := m.server.Server
+func withGone(failed *autopilot.FailedServers, c candidate) *autopilot.FailedServers {
+	gone := c.server.Server
 	// NodeLeft tells RemoveFailedServer that the member is gone for good.
 	gone.NodeStatus = autopilot.NodeLeft
 	list := &failed.FailedNonVoters
-	if m.voter {
+	if c.voter {
 		list = &failed.FailedVoters
 	}
 	*list = slices.DeleteFunc(*list, func(s *autopilot.Server) bool { return s.ID == gone.ID })

@@ -52,37 +52,37 @@ type tracedStep struct {
 // begin starts a tracedStep with a span for each traced request. It allocates nothing if no request
 // is traced. The caller must call end.
 func (rs requests) begin(name string) tracedStep {
-	w := tracedStep{requests: rs}
+	s := tracedStep{requests: rs}
 	for i, above := range rs {
 		ctx, span := request.Start(above, name)
 		if !span.SpanContext().IsValid() {
 			continue
 		}
-		if w.spans == nil {
-			w = tracedStep{slices.Clone(rs), make([]request.Span, 0, len(rs))}
+		if s.spans == nil {
+			s = tracedStep{slices.Clone(rs), make([]request.Span, 0, len(rs))}
 		}
-		w.requests[i] = ctx
-		w.spans = append(w.spans, span)
+		s.requests[i] = ctx
+		s.spans = append(s.spans, span)
 	}
-	return w
+	return s
 }
 
 // receiveStep decodes the request contexts that another peer has sent with an entry, and starts a
 // span for each traced request.
 func receiveStep(packed []string, tracer trace.Tracer, name string) tracedStep {
-	w := tracedStep{requests: make(requests, len(packed))}
+	s := tracedStep{requests: make(requests, len(packed))}
 	for i, p := range packed {
 		ctx, span := request.Receive(context.Background(), p, tracer, name)
-		w.requests[i] = ctx
+		s.requests[i] = ctx
 		if span.SpanContext().IsValid() {
-			w.spans = append(w.spans, span)
+			s.spans = append(s.spans, span)
 		}
 	}
-	return w
+	return s
 }
 
-func (w tracedStep) end(err error, attributes ...attribute.KeyValue) {
-	for _, span := range w.spans {
+func (s tracedStep) end(err error, attributes ...attribute.KeyValue) {
+	for _, span := range s.spans {
 		span.SetAttributes(attributes...)
 		span.Done(err)
 	}

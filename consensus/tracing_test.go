@@ -34,32 +34,32 @@ type recorder struct {
 }
 
 func newRecorder() *recorder {
-	w := &recorder{spans: tracetest.NewSpanRecorder()}
-	w.tracer = sdk.NewTracerProvider(sdk.WithSpanProcessor(w.spans)).Tracer(request.Scope)
-	return w
+	r := &recorder{spans: tracetest.NewSpanRecorder()}
+	r.tracer = sdk.NewTracerProvider(sdk.WithSpanProcessor(r.spans)).Tracer(request.Scope)
+	return r
 }
 
 // Write implements io.Writer for a logger, which writes a line at a time.
-func (w *recorder) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.lines = append(w.lines, string(line))
+func (r *recorder) Write(line []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lines = append(r.lines, string(line))
 	return len(line), nil
 }
 
 // watch sends a peer's log to the recorder. Requests of the peer itself are traced with request.
-func (w *recorder) watch(o *Options) {
-	o.Logger = slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})).With(
+func (r *recorder) watch(o *Options) {
+	o.Logger = slog.New(slog.NewTextHandler(r, &slog.HandlerOptions{Level: slog.LevelDebug})).With(
 		"peer", o.Host.ID())
-	o.Tracer, o.Heartbeat = w.tracer, steadyHeartbeat
+	o.Tracer, o.Heartbeat = r.tracer, steadyHeartbeat
 }
 
 // containing returns the log lines that contain all of these texts.
-func (w *recorder) containing(texts ...string) (found []string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (r *recorder) containing(texts ...string) (found []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 lines:
-	for _, line := range w.lines {
+	for _, line := range r.lines {
 		for _, text := range texts {
 			if !strings.Contains(line, text) {
 				continue lines
@@ -71,15 +71,15 @@ lines:
 }
 
 // request returns the context of a traced request.
-func (w *recorder) request(t testing.TB, id string) (context.Context, trace.Span) {
-	return w.tracer.Start(request.WithID(limit(t), id), "request")
+func (r *recorder) request(t testing.TB, id string) (context.Context, trace.Span) {
+	return r.tracer.Start(request.WithID(limit(t), id), "request")
 }
 
 // named returns the only ended span with a name in a trace.
-func (w *recorder) named(t testing.TB, name string, of trace.Span) sdk.ReadOnlySpan {
+func (r *recorder) named(t testing.TB, name string, of trace.Span) sdk.ReadOnlySpan {
 	t.Helper()
 	var found []sdk.ReadOnlySpan
-	for _, s := range w.spans.Ended() {
+	for _, s := range r.spans.Ended() {
 		if s.Name() == name && s.SpanContext().TraceID() == of.SpanContext().TraceID() {
 			found = append(found, s)
 		}

@@ -16,30 +16,30 @@ type headerHook struct {
 	change func(http.Header) // nil once applied
 }
 
-func (l *headerHook) apply() {
-	if l.change != nil {
-		l.change(l.Header())
-		l.change = nil
+func (h *headerHook) apply() {
+	if h.change != nil {
+		h.change(h.Header())
+		h.change = nil
 	}
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (l *headerHook) WriteHeader(status int) {
-	l.apply()
-	l.ResponseWriter.WriteHeader(status)
+func (h *headerHook) WriteHeader(status int) {
+	h.apply()
+	h.ResponseWriter.WriteHeader(status)
 }
 
 // Write implements io.Writer.
-func (l *headerHook) Write(body []byte) (int, error) {
-	l.apply()
-	return l.ResponseWriter.Write(body)
+func (h *headerHook) Write(body []byte) (int, error) {
+	h.apply()
+	return h.ResponseWriter.Write(body)
 }
 
 // Flush implements http.Flusher.
-func (l *headerHook) Flush() {
-	l.apply()
-	_ = http.NewResponseController(l.ResponseWriter).Flush() // the next Write reports a failure
+func (h *headerHook) Flush() {
+	h.apply()
+	_ = http.NewResponseController(h.ResponseWriter).Flush() // the next Write reports a failure
 }
 
 // Unwrap lets http.ResponseController set deadlines.
-func (l *headerHook) Unwrap() http.ResponseWriter { return l.ResponseWriter }
+func (h *headerHook) Unwrap() http.ResponseWriter { return h.ResponseWriter }

@@ -32,7 +32,7 @@ func newHostCache(names content.Names) *hostCache {
 
 // add caches the host of a located request, given its original path. Without an address,
 // the host may still be the subdomain of an IPNS key.
-func (t *hostCache) add(r *http.Request, requested string, to hostEntry) {
+func (c *hostCache) add(r *http.Request, requested string, to hostEntry) {
 	if to.address == "" {
 		to.address, _, _ = strings.Cut(r.Host, ".")
 		if !to.origin.Subdomain || r.URL.Path != "/ipns/"+to.address+requested {
@@ -41,22 +41,22 @@ func (t *hostCache) add(r *http.Request, requested string, to hostEntry) {
 	}
 	// A client can vary the port, and make it as long as a header.
 	const longestHost = 253 + len(":65535")
-	if known, _ := t.byHost.GetIfPresent(r.Host); known != to && len(r.Host) <= longestHost {
+	if known, _ := c.byHost.GetIfPresent(r.Host); known != to && len(r.Host) <= longestHost {
 		to.address, to.origin.OwnHost = strings.Clone(to.address), strings.Clone(to.origin.OwnHost)
-		t.byHost.Set(strings.Clone(r.Host), to)
+		c.byHost.Set(strings.Clone(r.Host), to)
 	}
 }
 
 // translate returns the content path of a request to a cached host. It leaves out the paths
 // that other steps may claim.
-func (t *hostCache) translate(r *http.Request) (path string, origin content.Origin, known bool) {
+func (c *hostCache) translate(r *http.Request) (path string, origin content.Origin, known bool) {
 	if isContentPath(r.URL.Path) || isPrivate(r) || !strings.HasPrefix(r.URL.Path, "/") {
 		return "", origin, false
 	}
-	to, known := t.byHost.GetIfPresent(r.Host)
+	to, known := c.byHost.GetIfPresent(r.Host)
 	if !known {
 		return "", origin, false
 	}
-	now, _ := t.revision() // the content handler checks whether it is usable
+	now, _ := c.revision() // the content handler checks whether it is usable
 	return "/ipns/" + to.address + r.URL.Path, to.origin, now == to.revision
 }

@@ -276,15 +276,15 @@ type chain struct {
 	ttl map[string]time.Duration
 }
 
-func (n chain) Resolve(_ context.Context, p path.Path,
+func (c chain) Resolve(_ context.Context, p path.Path,
 	o ...namesys.ResolveOption) (r namesys.Result, err error) {
 	depth := namesys.ProcessResolveOptions(o).Depth
 	for r.Path = p; r.Path.Mutable(); depth-- {
-		if r.TTL, err = n.ttl[r.Path.Segments()[1]],
-			namesys.ErrResolveFailed; n.to[r.Path.Segments()[1]] == nil {
+		if r.TTL, err = c.ttl[r.Path.Segments()[1]],
+			namesys.ErrResolveFailed; c.to[r.Path.Segments()[1]] == nil {
 			return r, err
 		}
-		r.Path, err = path.Join(n.to[r.Path.Segments()[1]], r.Path.Segments()[2:]...)
+		r.Path, err = path.Join(c.to[r.Path.Segments()[1]], r.Path.Segments()[2:]...)
 		if err == nil && r.Path.Mutable() && depth == 1 {
 			return r, namesys.ErrResolveRecursion
 		}

@@ -111,32 +111,32 @@ func peerRecord(id peer.ID, protocol string, addrs []ma.Multiaddr) *types.PeerRe
 
 // recordOf returns the record of the gateway or of a member's node, or nil if it has no address.
 // Each is a copy, because the server's filters change it.
-func (o clusterRouter) recordOf(ctx context.Context, id peer.ID) *types.PeerRecord {
-	if o.gateway != nil && id == *o.gateway.ID {
-		return new(*o.gateway)
+func (r clusterRouter) recordOf(ctx context.Context, id peer.ID) *types.PeerRecord {
+	if r.gateway != nil && id == *r.gateway.ID {
+		return new(*r.gateway)
 	}
-	if addrs := o.directory.Addrs(ctx, id); len(addrs) > 0 {
+	if addrs := r.directory.Addrs(ctx, id); len(addrs) > 0 {
 		return peerRecord(id, "transport-bitswap", addrs)
 	}
 	return nil
 }
 
 // FindProviders implements server.DelegatedRouter. The gateway comes first.
-func (o clusterRouter) FindProviders(ctx context.Context, c cid.Cid,
+func (r clusterRouter) FindProviders(ctx context.Context, c cid.Cid,
 	_ int) (iter.ResultIter[types.Record], error) {
-	ids, err := o.directory.Holders(ctx, c)
+	ids, err := r.directory.Holders(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	if len(ids) == 0 || o.policy.Block(c).Denied || o.policy.Path(path.FromCid(c)).Denied {
+	if len(ids) == 0 || r.policy.Block(c).Denied || r.policy.Path(path.FromCid(c)).Denied {
 		return nil, routing.ErrNotFound
 	}
-	if o.gateway != nil {
-		ids = slices.Insert(ids, 0, *o.gateway.ID)
+	if r.gateway != nil {
+		ids = slices.Insert(ids, 0, *r.gateway.ID)
 	}
 	var records []types.Record
 	for _, id := range ids {
-		if record := o.recordOf(ctx, id); record != nil {
+		if record := r.recordOf(ctx, id); record != nil {
 			records = append(records, record)
 		}
 	}
@@ -144,9 +144,9 @@ func (o clusterRouter) FindProviders(ctx context.Context, c cid.Cid,
 }
 
 // FindPeers implements server.DelegatedRouter.
-func (o clusterRouter) FindPeers(ctx context.Context, id peer.ID,
+func (r clusterRouter) FindPeers(ctx context.Context, id peer.ID,
 	_ int) (iter.ResultIter[*types.PeerRecord], error) {
-	record := o.recordOf(ctx, id)
+	record := r.recordOf(ctx, id)
 	if record == nil {
 		return nil, routing.ErrNotFound
 	}
@@ -155,8 +155,8 @@ func (o clusterRouter) FindPeers(ctx context.Context, id peer.ID,
 
 // GetIPNS implements server.DelegatedRouter. A rule for any address of a name denies its record,
 // and so does a rule for its target.
-func (o clusterRouter) GetIPNS(ctx context.Context, name ipns.Name) (*ipns.Record, error) {
-	raw, err := o.directory.Record(ctx, name)
+func (r clusterRouter) GetIPNS(ctx context.Context, name ipns.Name) (*ipns.Record, error) {
+	raw, err := r.directory.Record(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -167,15 +167,15 @@ func (o clusterRouter) GetIPNS(ctx context.Context, name ipns.Name) (*ipns.Recor
 	if err != nil {
 		return nil, err
 	}
-	if target, err := record.Value(); err == nil && o.policy.Path(target).Denied {
+	if target, err := record.Value(); err == nil && r.policy.Path(target).Denied {
 		return nil, routing.ErrNotFound
 	}
-	published, _, err := o.names.At(ctx, name.String())
+	published, _, err := r.names.At(ctx, name.String())
 	if err != nil {
 		return nil, err
 	}
 	for _, address := range slices.Concat([]string{name.String()}, published.Addresses) {
-		if o.policy.Check("/ipns/"+address) != nil {
+		if r.policy.Check("/ipns/"+address) != nil {
 			return nil, routing.ErrNotFound
 		}
 	}

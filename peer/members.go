@@ -93,7 +93,7 @@ type leadership struct {
 	membership *members.Membership
 }
 
-func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsTime() }
+func (l leadership) Leads() bool { return l.State.Leads() && l.membership.KnowsTime() }
 
 // onRemoval takes the node of a removed peer off the network until the next Open, because it would
 // keep serving blocks that the cluster has taken down.

@@ -23,12 +23,12 @@ type fakeMachine struct {
 	accepts   time.Duration // start of the time in which the group accepts the completion
 }
 
-func (d *fakeMachine) Notices(context.Context) (notices []aws.Notice, err error) {
-	since := time.Since(d.began)
-	if d.fails != nil && d.fails(since) {
+func (m *fakeMachine) Notices(context.Context) (notices []aws.Notice, err error) {
+	since := time.Since(m.began)
+	if m.fails != nil && m.fails(since) {
 		return nil, errors.New("no answer")
 	}
-	for at, kind := range d.notices {
+	for at, kind := range m.notices {
 		if since >= at {
 			notices = append(notices, aws.Notice{Kind: kind})
 		}
@@ -36,9 +36,9 @@ func (d *fakeMachine) Notices(context.Context) (notices []aws.Notice, err error)
 	return notices, nil
 }
 
-func (d *fakeMachine) CompleteTermination(context.Context) error {
-	d.completed++
-	if time.Since(d.began) < d.accepts {
+func (m *fakeMachine) CompleteTermination(context.Context) error {
+	m.completed++
+	if time.Since(m.began) < m.accepts {
 		return errors.New("no active lifecycle action")
 	}
 	return nil

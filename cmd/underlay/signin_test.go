@@ -127,11 +127,11 @@ type signInCase struct {
 	want string
 }
 
-func (v signInCase) check(t *testing.T, got string) {
+func (c signInCase) check(t *testing.T, got string) {
 	t.Helper()
-	if admitted := v.want == operatorScopes || v.want == editorScopes; admitted && got != v.want ||
-		!strings.Contains(got, v.want) {
-		t.Errorf("%+v: got %q", v, got)
+	if admitted := c.want == operatorScopes || c.want == editorScopes; admitted && got != c.want ||
+		!strings.Contains(got, c.want) {
+		t.Errorf("%+v: got %q", c, got)
 	}
 }
 

@@ -23,24 +23,24 @@ type fakeAttempt struct {
 	failure error // that End has got
 }
 
-func (s *fakeAttempt) ProblemsFile() string { return s.file }
+func (a *fakeAttempt) ProblemsFile() string { return a.file }
 
-func (s *fakeAttempt) Run(ctx context.Context, problems *Problems) error {
-	problems.Add(s.problem)
+func (a *fakeAttempt) Run(ctx context.Context, problems *Problems) error {
+	problems.Add(a.problem)
 	if !syncs.Sleep(ctx, 7*SaveEvery/2) {
 		return context.Cause(ctx)
 	}
-	return s.workErr
+	return a.workErr
 }
 
-func (s *fakeAttempt) Save(context.Context) error {
-	s.saves++
-	return s.saveErr
+func (a *fakeAttempt) Save(context.Context) error {
+	a.saves++
+	return a.saveErr
 }
 
-func (s *fakeAttempt) End(_ context.Context, failure error) error {
-	s.ended, s.failure = true, failure
-	return s.endErr
+func (a *fakeAttempt) End(_ context.Context, failure error) error {
+	a.ended, a.failure = true, failure
+	return a.endErr
 }
 
 func TestAttempts(t *testing.T) {

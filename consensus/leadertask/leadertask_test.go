@@ -22,41 +22,41 @@ type fakeState struct {
 	elections, changes syncs.Broadcast
 }
 
-func (o *fakeState) elect(leads bool) {
-	o.leads.Store(leads)
-	o.elections.Wake()
+func (s *fakeState) elect(leads bool) {
+	s.leads.Store(leads)
+	s.elections.Wake()
 }
 
-func (o *fakeState) change(index uint64) {
-	o.last.Store(index)
-	o.changes.Wake()
+func (s *fakeState) change(index uint64) {
+	s.last.Store(index)
+	s.changes.Wake()
 }
 
-func (o *fakeState) Elected() (bool, <-chan struct{}) {
-	o.calls.Add(1)
-	changed := o.elections.Next()
-	return o.leads.Load(), changed
+func (s *fakeState) Elected() (bool, <-chan struct{}) {
+	s.calls.Add(1)
+	changed := s.elections.Next()
+	return s.leads.Load(), changed
 }
 
-func (o *fakeState) Leads() bool {
-	o.calls.Add(1)
-	return o.leads.Load() && !o.barred.Load()
+func (s *fakeState) Leads() bool {
+	s.calls.Add(1)
+	return s.leads.Load() && !s.barred.Load()
 }
 
-func (o *fakeState) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uint64, error) {
-	o.calls.Add(1)
-	for changed := o.changes.Next(); o.last.Load() <= seen; changed = o.changes.Next() {
+func (s *fakeState) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uint64, error) {
+	s.calls.Add(1)
+	for changed := s.changes.Next(); s.last.Load() <= seen; changed = s.changes.Next() {
 		select {
 		case <-changed:
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}
 	}
-	return o.last.Load(), nil
+	return s.last.Load(), nil
 }
 
 // run serves one task in virtual time, until the function ends.
-func run(t *testing.T, d Task, f func(o *fakeState)) {
+func run(t *testing.T, d Task, f func(s *fakeState)) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &fakeState{}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -82,7 +82,7 @@ func TestOnlyTheLeaderWorks(t *testing.T) {
 	d := Task{Name: "test", Every: 10 * time.Second, First: time.Minute,
 		Begin: func() { terms.Add(1) },
 		Do:    func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
-	run(t, d, func(o *fakeState) {
+	run(t, d, func(s *fakeState) {
 		check := func(when string, want int64) {
 			t.Helper()
 			if runs.Load() != want {
@@ -91,15 +91,15 @@ func TestOnlyTheLeaderWorks(t *testing.T) {
 		}
 		wait(time.Hour)
 		check("a follower", 0)
-		o.elect(true)
+		s.elect(true)
 		wait(time.Minute)
 		check("during the first pause", 0)
 		wait(30 * time.Second)
 		check("later", 3)
-		o.elect(false)
+		s.elect(false)
 		wait(time.Hour)
 		check("out of office", 3)
-		o.elect(true)
+		s.elect(true)
 		wait(2 * time.Second)
 		check("in office again", 3)
 		if terms.Load() != 2 {
@@ -118,8 +118,8 @@ func TestFailuresAreRepeated(t *testing.T) {
 		}
 		return false, nil
 	}}
-	run(t, d, func(o *fakeState) {
-		o.elect(true)
+	run(t, d, func(s *fakeState) {
+		s.elect(true)
 		wait(time.Hour)
 		if runs.Load() < 60 || runs.Load() > 70 {
 			t.Errorf("%d attempts in an hour, want one a minute and a few at first", runs.Load())
@@ -140,13 +140,13 @@ func TestTaskWaitsForChanges(t *testing.T) {
 	var finished atomic.Bool
 	d := Task{Name: "test", Every: time.Second, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { runs.Add(1); return !finished.Load(), nil }}
-	run(t, d, func(o *fakeState) {
-		o.elect(true)
+	run(t, d, func(s *fakeState) {
+		s.elect(true)
 		wait(time.Minute)
 		if runs.Load() != 0 {
 			t.Errorf("%d runs without any value", runs.Load())
 		}
-		o.change(7)
+		s.change(7)
 		wait(time.Minute)
 		if runs.Load() < 25 {
 			t.Errorf("%d runs in a minute while work is left", runs.Load())
@@ -158,7 +158,7 @@ func TestTaskWaitsForChanges(t *testing.T) {
 		if runs.Load() != done {
 			t.Errorf("%d runs without a change", runs.Load()-done)
 		}
-		o.change(8)
+		s.change(8)
 		wait(3 * time.Second)
 		if runs.Load() != done+1 {
 			t.Errorf("%d runs after a change, want 1", runs.Load()-done)
@@ -170,14 +170,14 @@ func TestTaskWaitsForChanges(t *testing.T) {
 func TestIdleTasksSleep(t *testing.T) {
 	d := Task{Name: "test", Every: time.Second / 10, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { return false, nil }}
-	run(t, d, func(o *fakeState) {
-		o.change(1)
+	run(t, d, func(s *fakeState) {
+		s.change(1)
 		for _, leads := range []bool{false, true, false} {
-			o.elect(leads)
+			s.elect(leads)
 			wait(time.Minute)
-			before := o.calls.Load()
+			before := s.calls.Load()
 			wait(time.Hour)
-			if calls := o.calls.Load() - before; calls != 0 {
+			if calls := s.calls.Load() - before; calls != 0 {
 				t.Errorf("leads=%v: %d calls in an idle hour", leads, calls)
 			}
 		}
@@ -187,7 +187,7 @@ func TestIdleTasksSleep(t *testing.T) {
 // Each reason for work ends that sleep within a second.
 func TestRestEnds(t *testing.T) {
 	for name, cause := range map[string]func(*fakeState){
-		"a change":                          func(o *fakeState) { o.change(2) },
+		"a change":                          func(s *fakeState) { s.change(2) },
 		"the longest rest is over":          func(*fakeState) { wait(30 * time.Second) },
 		"a new term, without a visible gap": func(o *fakeState) { o.elect(true) },
 		"the member may work at last": func(o *fakeState) {

@@ -28,9 +28,9 @@ type fakeCluster struct {
 
 const other = peer.ID("other")
 
-func (w *fakeCluster) Barrier(ctx context.Context) error {
-	w.barriers.Add(1)
-	for w.leaderless.Load() || w.lagging.Load() {
+func (c *fakeCluster) Barrier(ctx context.Context) error {
+	c.barriers.Add(1)
+	for c.leaderless.Load() || c.lagging.Load() {
 		if time.Sleep(10 * time.Millisecond); ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -38,35 +38,35 @@ func (w *fakeCluster) Barrier(ctx context.Context) error {
 	return nil
 }
 
-func (w *fakeCluster) LastLeased() uint64              { return w.changes.Load() }
-func (w *fakeCluster) Expect(context.Context, peer.ID) { w.announcements.Add(1) }
-func (w *fakeCluster) HasLeader() bool                 { return !w.leaderless.Load() }
-func (w *fakeCluster) Connected(peer.ID) bool          { return w.connected.Load() }
+func (c *fakeCluster) LastLeased() uint64              { return c.changes.Load() }
+func (c *fakeCluster) Expect(context.Context, peer.ID) { c.announcements.Add(1) }
+func (c *fakeCluster) HasLeader() bool                 { return !c.leaderless.Load() }
+func (c *fakeCluster) Connected(peer.ID) bool          { return c.connected.Load() }
 
-func (w *fakeCluster) WaitApplied(context.Context, uint64) error {
-	if w.joined.Load() {
+func (c *fakeCluster) WaitApplied(context.Context, uint64) error {
+	if c.joined.Load() {
 		time.Sleep(retryPause)
-		w.joined.Store(false)
+		c.joined.Store(false)
 	}
 	return nil
 }
 
-func (w *fakeCluster) Others() []peer.ID {
-	if w.joined.Load() {
+func (c *fakeCluster) Others() []peer.ID {
+	if c.joined.Load() {
 		return nil
 	}
 	return []peer.ID{other}
 }
 
-func (w *fakeCluster) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
-	if w.leaderGone.Load() {
+func (c *fakeCluster) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
+	if c.leaderGone.Load() {
 		return nil, errors.New("no leader")
 	}
-	return w.Grants.Remaining(1, members), nil
+	return c.Grants.Remaining(1, members), nil
 }
 
-func (w *fakeCluster) Confirm(context.Context, peer.ID, uint64) error {
-	if w.silent.Load() {
+func (c *fakeCluster) Confirm(context.Context, peer.ID, uint64) error {
+	if c.silent.Load() {
 		return errors.New("no answer")
 	}
 	return nil
@@ -143,7 +143,7 @@ func TestNewLeaderAssumesLeases(t *testing.T) {
 
 // Steady requests never wait, and cost one call a second. An idle peer makes none.
 func TestRenewal(t *testing.T) {
-	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
+	withCluster(t, func(t *testing.T, c *fakeCluster, l *Lease) {
 		var updates atomic.Int64
 		l.AddCache(func(context.Context) error { updates.Add(1); return nil })
 		l.Await(t.Context())
@@ -154,7 +154,7 @@ func TestRenewal(t *testing.T) {
 			time.Sleep(retryPause)
 		}
 		time.Sleep(time.Hour)
-		if n := w.barriers.Load(); n != 10 || updates.Load() != n {
+		if n := c.barriers.Load(); n != 10 || updates.Load() != n {
 			t.Errorf("%d questions and %d updates for ten seconds of requests", n, updates.Load())
 		}
 	})
@@ -162,8 +162,8 @@ func TestRenewal(t *testing.T) {
 
 // A peer without a lease uses its last known state only if it has no leader.
 func TestWithoutALease(t *testing.T) {
-	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
-		w.leaderless.Store(true)
+	withCluster(t, func(t *testing.T, c *fakeCluster, l *Lease) {
+		c.leaderless.Store(true)
 		for _, want := range []time.Duration{overdueAfter, 0} {
 			if took, err := timed(t, l.EnsureUnlessLeaderless); took != want || err != nil {
 				t.Errorf("without a leader: took %s, want %s; error %v", took, want, err)
@@ -172,15 +172,15 @@ func TestWithoutALease(t *testing.T) {
 		if l.Ensure(t.Context()) == nil {
 			t.Error("credentials are trusted without a leader")
 		}
-		w.lagging.Store(true)
-		w.leaderless.Store(false)
+		c.lagging.Store(true)
+		c.leaderless.Store(false)
 		if _, usable := l.Revision(); usable || l.EnsureUnlessLeaderless(t.Context()) == nil {
 			t.Error("a peer that lags behind its leader resolves names")
 		}
-		w.lagging.Store(false)
+		c.lagging.Store(false)
 		time.Sleep(time.Minute) // it recovers without a request
-		w.leaderless.Store(true)
-		time.AfterFunc(time.Second, func() { w.leaderless.Store(false) })
+		c.leaderless.Store(true)
+		time.AfterFunc(time.Second, func() { c.leaderless.Store(false) })
 		if took, err := timed(t, l.EnsureUnlessLeaderless); took < time.Second || err != nil {
 			t.Errorf("a short election was not waited out: took %s; error %v", took, err)
 		}
@@ -189,14 +189,14 @@ func TestWithoutALease(t *testing.T) {
 
 // Each request calls the leader while a new version is on its way, or until it is overdue.
 func TestAnnouncedChange(t *testing.T) {
-	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
-		w.connected.Store(true)
-		for i, end := range []func(){func() { w.changes.Add(1) }, func() { time.Sleep(Duration) }} {
+	withCluster(t, func(t *testing.T, c *fakeCluster, l *Lease) {
+		c.connected.Store(true)
+		for i, end := range []func(){func() { c.changes.Add(1) }, func() { time.Sleep(Duration) }} {
 			l.Await(t.Context())
 			l.Announce(t.Context(), []pinset.Op{pinset.DelValueOp("name-log/a")})
 			l.Announce(t.Context(), []pinset.Op{pinset.DelValueOp("name/a")})
-			if _, usable := l.Revision(); usable || w.announcements.Load() != int64(i+1) {
-				t.Errorf("usable %t after %d announcements", usable, w.announcements.Load())
+			if _, usable := l.Revision(); usable || c.announcements.Load() != int64(i+1) {
+				t.Errorf("usable %t after %d announcements", usable, c.announcements.Load())
 			}
 			end()
 			l.Await(t.Context())

@@ -230,11 +230,11 @@ func (call entryCall) attribution(i int) string {
 }
 
 // storeKey returns the store's key of the operation's pin or value.
-func (op *Op) storeKey() []byte {
-	if op.Kind == OpSetValue || op.Kind == OpDelValue {
-		return valueKey(op.Value.Key)
+func (o *Op) storeKey() []byte {
+	if o.Kind == OpSetValue || o.Kind == OpDelValue {
+		return valueKey(o.Value.Key)
 	}
-	return pinKey(op.Pin.Cid)
+	return pinKey(o.Pin.Cid)
 }
 
 func (a *batchApplier) applyMember(op *Op) error {

@@ -173,33 +173,33 @@ type indexStep struct {
 }
 
 // walk calls add for the records with lower <= key < upper that belong to this step.
-func (t *indexStep) walk(lower, upper []byte, add func(key, value []byte) error) error {
-	if bytes.Compare(t.from, lower) > 0 {
-		lower = t.from
+func (s *indexStep) walk(lower, upper []byte, add func(key, value []byte) error) error {
+	if bytes.Compare(s.from, lower) > 0 {
+		lower = s.from
 	}
-	if t.next != nil || bytes.Compare(lower, upper) >= 0 {
+	if s.next != nil || bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
-	return t.requests.store.walk(between(lower, upper), func(it *pebble.Iterator) (bool, error) {
-		if t.reads == stepReads || t.writes == stepWrites {
-			t.next = bytes.Clone(it.Key())
+	return s.requests.store.walk(between(lower, upper), func(it *pebble.Iterator) (bool, error) {
+		if s.reads == stepReads || s.writes == stepWrites {
+			s.next = bytes.Clone(it.Key())
 			return false, nil
 		}
-		t.reads++
+		s.reads++
 		return true, add(it.Key(), it.Value())
 	})
 }
 
-func (t *indexStep) addPin(_, stored []byte) error {
+func (s *indexStep) addPin(_, stored []byte) error {
 	keys, err := storedOwnerKeys(stored)
-	t.writes += min(len(keys), 1)
+	s.writes += min(len(keys), 1)
 	for _, key := range keys {
-		err = errors.Join(err, t.requests.batch.Set(key, nil, nil))
+		err = errors.Join(err, s.requests.batch.Set(key, nil, nil))
 	}
 	return err
 }
 
-func (t *indexStep) addRequest(key, _ []byte) error {
-	t.writes++
-	return t.requests.update(string(key[len(valueKey(RequestKeys)):]))
+func (s *indexStep) addRequest(key, _ []byte) error {
+	s.writes++
+	return s.requests.update(string(key[len(valueKey(RequestKeys)):]))
 }

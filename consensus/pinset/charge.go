@@ -231,15 +231,15 @@ func (s *Store) Unsettled(ctx context.Context, after clusterapi.Cid,
 // WithKnownSize returns the pin operation with the exact size of its content, so that the
 // committing peer need not measure it. The size is not encoded; it only serves to compute the
 // operation's Charge.
-func (op Op) WithKnownSize(bytes uint64) Op {
-	op.knownSize = &bytes
-	return op
+func (o Op) WithKnownSize(bytes uint64) Op {
+	o.knownSize = &bytes
+	return o
 }
 
 // KnownSize returns the size set by WithKnownSize.
-func (op Op) KnownSize() (bytes uint64, known bool) {
-	if op.knownSize == nil {
+func (o Op) KnownSize() (bytes uint64, known bool) {
+	if o.knownSize == nil {
 		return 0, false
 	}
-	return *op.knownSize, true
+	return *o.knownSize, true
 }

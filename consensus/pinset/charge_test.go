@@ -26,48 +26,48 @@ type quotaRig struct {
 
 func newQuotaRig(t *testing.T) *quotaRig { return &quotaRig{t, testMachine(t, t.TempDir()), 0} }
 
-func (b *quotaRig) do(atomic bool, ops ...Op) []error {
-	b.Helper()
+func (r *quotaRig) do(atomic bool, ops ...Op) []error {
+	r.Helper()
 	body, err := EncodeCall(atomic, ops...)
 	if err != nil {
-		b.Fatal(err)
+		r.Fatal(err)
 	}
-	b.last++
-	entry := EncodeEntry(ClientID{1}, b.last, body)
-	reply, ok := b.machine.Apply(&raft.Log{Index: b.last, Type: raft.LogCommand, Data: entry}).(Reply)
+	r.last++
+	entry := EncodeEntry(ClientID{1}, r.last, body)
+	reply, ok := r.machine.Apply(&raft.Log{Index: r.last, Type: raft.LogCommand, Data: entry}).(Reply)
 	if !ok || reply.Err != nil {
-		b.Fatalf("entry %d: %v", b.last, reply.Err)
+		r.Fatalf("entry %d: %v", r.last, reply.Err)
 	}
 	errs, err := UnpackResults(reply.Packed, len(ops))
 	if err != nil {
-		b.Fatal(err)
+		r.Fatal(err)
 	}
 	return errs
 }
 
 // gives checks the result of one operation.
-func (b *quotaRig) gives(want error, op Op) {
-	b.Helper()
-	if got := b.do(false, op)[0]; !errors.Is(got, want) {
-		b.Errorf("operation on %s: %v, want %v", op.Pin.Cid, got, want)
+func (r *quotaRig) gives(want error, op Op) {
+	r.Helper()
+	if got := r.do(false, op)[0]; !errors.Is(got, want) {
+		r.Errorf("operation on %s: %v, want %v", op.Pin.Cid, got, want)
 	}
 }
 
 // has checks the usage of an account.
-func (b *quotaRig) has(name string, pins, bytes uint64) {
-	b.Helper()
-	got, err := b.machine.Account(name)
+func (r *quotaRig) has(name string, pins, bytes uint64) {
+	r.Helper()
+	got, err := r.machine.Account(name)
 	if err != nil || got.Pins != pins || got.Bytes != bytes {
-		b.Errorf("account %s has %+v (%v), want %d pins and %d bytes", name, got, err, pins, bytes)
+		r.Errorf("account %s has %+v (%v), want %d pins and %d bytes", name, got, err, pins, bytes)
 	}
 }
 
-func (b *quotaRig) unsettled(want ...clusterapi.Cid) {
-	b.Helper()
-	got, err := b.machine.Unsettled(b.Context(), clusterapi.CidUndef, 100)
+func (r *quotaRig) unsettled(want ...clusterapi.Cid) {
+	r.Helper()
+	got, err := r.machine.Unsettled(r.Context(), clusterapi.CidUndef, 100)
 	slices.SortFunc(want, func(x, y clusterapi.Cid) int { return bytes.Compare(x.Bytes(), y.Bytes()) })
 	if err != nil || !slices.Equal(got, want) {
-		b.Errorf("without a size are %v (%v), want %v", got, err, want)
+		r.Errorf("without a size are %v (%v), want %v", got, err, want)
 	}
 }
 

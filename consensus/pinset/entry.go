@@ -210,53 +210,53 @@ func decodeHead(r *varint.Reader) (op Op, err error) {
 	return op, err
 }
 
-func (op *Op) decode(payload []byte) (err error) {
-	if op.hasCondition && !op.Kind.hasRevision() {
-		return fmt.Errorf("%w: condition on kind %d", ErrCorrupt, op.Kind)
+func (o *Op) decode(payload []byte) (err error) {
+	if o.hasCondition && !o.Kind.hasRevision() {
+		return fmt.Errorf("%w: condition on kind %d", ErrCorrupt, o.Kind)
 	}
-	switch op.Kind {
+	switch o.Kind {
 	case OpPin:
-		op.encoded = payload
-		op.Pin, err = decodePin(payload)
+		o.encoded = payload
+		o.Pin, err = decodePin(payload)
 		if err != nil {
 			return err
 		}
 		more, err := decodeExtensions(payload)
-		op.claims, op.layout, op.impliedCopies = more.Claims, more.Layout, more.impliedCopies
+		o.claims, o.layout, o.impliedCopies = more.Claims, more.Layout, more.impliedCopies
 		return err
 	case OpUnpin:
-		op.Pin.Cid, err = clusterapi.CastCid(payload)
+		o.Pin.Cid, err = clusterapi.CastCid(payload)
 		if err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
 		return nil
 	case OpSettle:
 		r := newReader(payload)
-		op.Bytes = r.Uvarint()
+		o.Bytes = r.Uvarint()
 		raw := r.Bytes()
 		if err := r.End(); err != nil {
 			return fmt.Errorf("size: %w", err)
 		}
-		op.Pin.Cid, err = clusterapi.CastCid(raw)
+		o.Pin.Cid, err = clusterapi.CastCid(raw)
 		if err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
 		return nil
 	case OpSetMember, OpDelMember:
-		return op.decodeMember(payload)
+		return o.decodeMember(payload)
 	case OpSetValue, OpDelValue:
-		return op.decodeValue(payload)
+		return o.decodeValue(payload)
 	case OpRequire:
-		return op.decodeRequire(payload)
+		return o.decodeRequire(payload)
 	default:
-		return fmt.Errorf("%w: kind %d", ErrCorrupt, op.Kind)
+		return fmt.Errorf("%w: kind %d", ErrCorrupt, o.Kind)
 	}
 }
 
-func (op *Op) decodeMember(payload []byte) error {
+func (o *Op) decodeMember(payload []byte) error {
 	r := newReader(payload)
 	raw := r.Bytes()
-	if op.Kind == OpDelMember {
+	if o.Kind == OpDelMember {
 		r.Err = r.End()
 	}
 	if r.Err != nil {
@@ -269,35 +269,35 @@ func (op *Op) decodeMember(payload []byte) error {
 	if len(r.Rest) > MaxRecordBytes {
 		return fmt.Errorf("%w: record of %d bytes", ErrCorrupt, len(r.Rest))
 	}
-	op.Member = MemberRecord{ID: id, Record: r.Rest}
+	o.Member = MemberRecord{ID: id, Record: r.Rest}
 	return nil
 }
 
-func (op *Op) decodeValue(payload []byte) error {
+func (o *Op) decodeValue(payload []byte) error {
 	r := newReader(payload)
-	op.Value.Key = string(r.Bytes())
-	if op.Kind == OpDelValue {
+	o.Value.Key = string(r.Bytes())
+	if o.Kind == OpDelValue {
 		r.Err = r.End()
 	}
 	if r.Err != nil {
 		return fmt.Errorf("value: %w", r.Err)
 	}
-	op.Value.Data = r.Rest
-	if err := op.Value.check(); err != nil {
+	o.Value.Data = r.Rest
+	if err := o.Value.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil
 }
 
 // describe returns the CID, key or peer ID of the operation, for error messages.
-func (op *Op) describe() string {
-	switch op.Kind {
+func (o *Op) describe() string {
+	switch o.Kind {
 	case OpPin, OpUnpin, OpSettle:
-		return op.Pin.Cid.String()
+		return o.Pin.Cid.String()
 	case OpSetValue, OpDelValue, OpRequire:
-		return op.Value.Key
+		return o.Value.Key
 	default:
-		return op.Member.ID.String()
+		return o.Member.ID.String()
 	}
 }
 

@@ -23,17 +23,17 @@ type OwnerView struct {
 var _ state.ReadOnly = OwnerView{}
 
 // Get implements state.ReadOnly as Store does.
-func (s OwnerView) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
-	e, err := s.Entry(ctx, c)
-	if err == nil && (!e.Pin.Defined() || !s.Sees(e)) {
+func (v OwnerView) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
+	e, err := v.Entry(ctx, c)
+	if err == nil && (!e.Pin.Defined() || !v.Sees(e)) {
 		return clusterapi.Pin{}, state.ErrNotFound
 	}
-	return s.visiblePin(e), err
+	return v.visiblePin(e), err
 }
 
 // Has implements state.ReadOnly.
-func (s OwnerView) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
-	_, err := s.Get(ctx, c)
+func (v OwnerView) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
+	_, err := v.Get(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
 	}
@@ -41,30 +41,30 @@ func (s OwnerView) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
 }
 
 // List implements state.ReadOnly as Store does.
-func (s OwnerView) List(ctx context.Context, out chan<- clusterapi.Pin) error {
-	return s.list(ctx, &s, out)
+func (v OwnerView) List(ctx context.Context, out chan<- clusterapi.Pin) error {
+	return v.list(ctx, &v, out)
 }
 
 // Scan selects pins as Store does, by the names, metadata and dates that the owner sees.
-func (s OwnerView) Scan(ctx context.Context, q Query,
+func (v OwnerView) Scan(ctx context.Context, q Query,
 	f func(clusterapi.Pin) error) (next string, err error) {
-	return s.scan(ctx, q, &s, f)
+	return v.scan(ctx, q, &v, f)
 }
 
 // fitsOwnerIndex reports whether the owner index has all the pins that the owner may see.
-func (s OwnerView) fitsOwnerIndex() bool { return hasOwnerKeys(s.Owner) && !s.Sees(Entry{}) }
+func (v OwnerView) fitsOwnerIndex() bool { return hasOwnerKeys(v.Owner) && !v.Sees(Entry{}) }
 
 // visiblePin returns a pin as the owner sees it.
-func (s OwnerView) visiblePin(e Entry) clusterapi.Pin {
-	if s.Mask != nil {
-		e = s.Mask(e)
+func (v OwnerView) visiblePin(e Entry) clusterapi.Pin {
+	if v.Mask != nil {
+		e = v.Mask(e)
 	}
-	return e.SeenBy(s.Owner, s.Now)
+	return e.SeenBy(v.Owner, v.Now)
 }
 
 // hasOwnClaim reports whether the pin has several claims, including an unexpired claim of the
 // view's owner. A scan then finds the pin under that claim's index keys, not under the pin's.
-func (s OwnerView) hasOwnClaim(e Entry) bool {
-	own := e.PinOf(s.Owner)
-	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)
+func (v OwnerView) hasOwnClaim(e Entry) bool {
+	own := e.PinOf(v.Owner)
+	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(v.Now)
 }

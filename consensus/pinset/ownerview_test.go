@@ -70,11 +70,11 @@ func TestScanFindsOwnNames(t *testing.T) {
 }
 
 // selected returns the pins that a query must find, one by one, without an index.
-func selected(t *testing.T, s OwnerView, q Query, pins int) (found []string) {
+func selected(t *testing.T, v OwnerView, q Query, pins int) (found []string) {
 	t.Helper()
 	var keys []string
 	for n := range pins {
-		p, err := s.Get(t.Context(), pintest.Cid(n))
+		p, err := v.Get(t.Context(), pintest.Cid(n))
 		if err == nil && q.selects(p) && (!q.ByName || p.Name != "") {
 			keys = append(keys, q.CursorAfter(p)+" "+describe(p))
 		}
@@ -101,11 +101,11 @@ func cursorBytes(t *testing.T, line string) []byte {
 func describe(p clusterapi.Pin) string { return fmt.Sprintf("%s %q %v", p.Cid, p.Name, p.Metadata) }
 
 // pages returns what a query finds, page by page.
-func pages(t *testing.T, s OwnerView, q Query) (found []string) {
+func pages(t *testing.T, v OwnerView, q Query) (found []string) {
 	t.Helper()
 	for {
 		on := 0
-		next, err := s.Scan(context.Background(), q, func(p clusterapi.Pin) error {
+		next, err := v.Scan(context.Background(), q, func(p clusterapi.Pin) error {
 			on++
 			found = append(found, q.CursorAfter(p)+" "+describe(p))
 			return nil

@@ -80,32 +80,32 @@ func (s *Store) endReadSnapshots(why error) {
 	}
 }
 
-func (m *readSnapshot) end(why error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.ended == nil {
-		m.ended = why
-		_ = m.snapshot.Close() // closing a Pebble snapshot never fails
-		m.store.readSnapshots.Delete(m)
+func (s *readSnapshot) end(why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended == nil {
+		s.ended = why
+		_ = s.snapshot.Close() // closing a Pebble snapshot never fails
+		s.store.readSnapshots.Delete(s)
 	}
 }
 
-func (m *readSnapshot) Get(key []byte) ([]byte, io.Closer, error) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if m.ended != nil {
-		return nil, nil, m.ended
+func (s *readSnapshot) Get(key []byte) ([]byte, io.Closer, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.ended != nil {
+		return nil, nil, s.ended
 	}
-	m.store.volume.CountRead()
-	return m.snapshot.Get(key)
+	s.store.volume.CountRead()
+	return s.snapshot.Get(key)
 }
 
-func (m *readSnapshot) NewIter(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if m.ended != nil {
-		return nil, m.ended
+func (s *readSnapshot) NewIter(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.ended != nil {
+		return nil, s.ended
 	}
-	m.store.volume.CountRead()
-	return m.snapshot.NewIter(bounds)
+	s.store.volume.CountRead()
+	return s.snapshot.NewIter(bounds)
 }

@@ -50,20 +50,20 @@ func (o Op) encodeRequire() ([]byte, error) {
 	return b, nil
 }
 
-func (op *Op) decodeRequire(payload []byte) error {
+func (o *Op) decodeRequire(payload []byte) error {
 	r := newReader(payload)
-	op.Value.Key = string(r.Bytes())
-	op.isPrefix = len(r.Rest) > 0
-	if op.isPrefix {
-		op.count = r.Uvarint()
+	o.Value.Key = string(r.Bytes())
+	o.isPrefix = len(r.Rest) > 0
+	if o.isPrefix {
+		o.count = r.Uvarint()
 	}
-	if r.Err == nil && !op.hasCondition {
+	if r.Err == nil && !o.hasCondition {
 		r.Fail("no revision")
 	}
 	if err := r.End(); err != nil {
 		return fmt.Errorf("requirement: %w", err)
 	}
-	if err := op.Value.check(); err != nil {
+	if err := o.Value.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil

@@ -215,60 +215,60 @@ type sink struct {
 }
 
 // ID implements raft.SnapshotSink.
-func (k *sink) ID() string { return k.id }
+func (s *sink) ID() string { return s.id }
 
 // Write implements io.Writer.
-func (k *sink) Write(b []byte) (int, error) {
-	k.sum.Write(b) // a hash never fails
-	n, err := k.buf.Write(b)
+func (s *sink) Write(b []byte) (int, error) {
+	s.sum.Write(b) // a hash never fails
+	n, err := s.buf.Write(b)
 	if err != nil {
-		return n, fmt.Errorf("write snapshot %s: %w", k.file.Name(), err)
+		return n, fmt.Errorf("write snapshot %s: %w", s.file.Name(), err)
 	}
 	return n, nil
 }
 
 // Cancel implements raft.SnapshotSink.
-func (k *sink) Cancel() error {
-	if k.done {
+func (s *sink) Cancel() error {
+	if s.done {
 		return nil
 	}
-	k.done = true
-	return errors.Join(k.file.Close(), os.Remove(k.file.Name()))
+	s.done = true
+	return errors.Join(s.file.Close(), os.Remove(s.file.Name()))
 }
 
 // Close implements raft.SnapshotSink.
-func (k *sink) Close() error {
-	if k.done {
+func (s *sink) Close() error {
+	if s.done {
 		return nil
 	}
-	err := k.finish()
+	err := s.finish()
 	if err != nil {
-		return errors.Join(fmt.Errorf("write snapshot %s: %w", k.file.Name(), err), k.Cancel())
+		return errors.Join(fmt.Errorf("write snapshot %s: %w", s.file.Name(), err), s.Cancel())
 	}
-	k.done = true
-	k.store.mu.Lock()
-	defer k.store.mu.Unlock()
-	if err := os.Rename(k.file.Name(), k.store.path(k.id)); err != nil {
+	s.done = true
+	s.store.mu.Lock()
+	defer s.store.mu.Unlock()
+	if err := os.Rename(s.file.Name(), s.store.path(s.id)); err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
-	if err := disk.SyncDir(k.store.dir); err != nil {
-		return fmt.Errorf("write snapshot %s: %w", k.store.path(k.id), err)
+	if err := disk.SyncDir(s.store.dir); err != nil {
+		return fmt.Errorf("write snapshot %s: %w", s.store.path(s.id), err)
 	}
-	if err := removeAll(k.store.dir, snapSuffix, k.store.path(k.id)); err != nil {
+	if err := removeAll(s.store.dir, snapSuffix, s.store.path(s.id)); err != nil {
 		return fmt.Errorf("delete old snapshots: %w", err)
 	}
 	return nil
 }
 
-func (k *sink) finish() error {
-	if _, err := k.buf.Write(binary.BigEndian.AppendUint64(nil, k.sum.Sum64())); err != nil {
+func (s *sink) finish() error {
+	if _, err := s.buf.Write(binary.BigEndian.AppendUint64(nil, s.sum.Sum64())); err != nil {
 		return err
 	}
-	if err := k.buf.Flush(); err != nil {
+	if err := s.buf.Flush(); err != nil {
 		return err
 	}
-	if err := k.file.Sync(); err != nil {
+	if err := s.file.Sync(); err != nil {
 		return err
 	}
-	return k.file.Close()
+	return s.file.Close()
 }

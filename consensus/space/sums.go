@@ -16,13 +16,13 @@ type Sum struct {
 }
 
 // Plus returns the sum of two sums.
-func (t Sum) Plus(o Sum) Sum {
-	return Sum{t.Values + o.Values, t.Bytes + o.Bytes, t.Unreadable + o.Unreadable}
+func (s Sum) Plus(o Sum) Sum {
+	return Sum{s.Values + o.Values, s.Bytes + o.Bytes, s.Unreadable + o.Unreadable}
 }
 
 // Minus returns the difference of two sums.
-func (t Sum) Minus(o Sum) Sum {
-	return Sum{t.Values - o.Values, t.Bytes - o.Bytes, t.Unreadable - o.Unreadable}
+func (s Sum) Minus(o Sum) Sum {
+	return Sum{s.Values - o.Values, s.Bytes - o.Bytes, s.Unreadable - o.Unreadable}
 }
 
 // SumOf returns the share of one value in the sum of its group.

@@ -40,32 +40,32 @@ type account struct {
 // resolve adds the accounts that have credentials but no record, and copies each account's quota to
 // its credentials. The most recently stored quota wins, because releases before 0.3
 // stored quotas only in credential records.
-func (b *snapshot) resolve() {
-	for _, c := range b.byKey {
+func (s *snapshot) resolve() {
+	for _, c := range s.byKey {
 		if c.Parent != "" {
 			continue
 		}
 		c.Account = cmp.Or(c.Account, c.String())
-		a := b.accounts[c.Account]
+		a := s.accounts[c.Account]
 		if a == nil {
 			a = &account{Name: c.Name, id: c.Account}
-			b.accounts[a.id] = a
+			s.accounts[a.id] = a
 		}
 		if c.revision > a.revision {
 			a.limits, a.revision = c.limits, c.revision
 		}
 	}
-	for _, c := range b.byKey {
+	for _, c := range s.byKey {
 		if c.Parent == "" {
-			c.limits = b.accounts[c.Account].limits
+			c.limits = s.accounts[c.Account].limits
 		}
 	}
 }
 
 // accountNamed returns the account with a name or ID. For an unknown name it returns a new account
 // that is not stored yet.
-func (b *snapshot) accountNamed(name string) (*account, error) {
-	if a, err := b.knownAccount(name); a != nil || err != nil {
+func (s *snapshot) accountNamed(name string) (*account, error) {
+	if a, err := s.knownAccount(name); a != nil || err != nil {
 		return a, err
 	}
 	if err := checkName(name, tokenNameChars); err != nil {
@@ -77,15 +77,15 @@ func (b *snapshot) accountNamed(name string) (*account, error) {
 // knownAccount returns the account with a name or ID, or nil. It also accepts any ID of the form
 // "token ID" or "user NAME": releases before 0.3 left resources without an account record when they
 // revoked a credential.
-func (b *snapshot) knownAccount(name string) (*account, error) {
-	if a := b.accounts[name]; a != nil {
+func (s *snapshot) knownAccount(name string) (*account, error) {
+	if a := s.accounts[name]; a != nil {
 		return a, nil
 	}
 	kind, rest, _ := strings.Cut(name, " ")
 	if rest != "" && (kind == KindToken || kind == KindUser) {
 		return &account{Name: rest, id: name}, nil
 	}
-	found := b.accountsWhere(func(a *account) bool { return a.Name == name })
+	found := s.accountsWhere(func(a *account) bool { return a.Name == name })
 	switch len(found) {
 	case 0:
 		// Lists show the operator's account under OperatorName, so no new account may take that name.
@@ -191,8 +191,8 @@ func (e *edit) sweep(now time.Time) {
 }
 
 // accountsWhere returns the matching accounts, sorted by ID.
-func (b *snapshot) accountsWhere(matches func(*account) bool) (found []*account) {
-	for _, a := range b.accounts {
+func (s *snapshot) accountsWhere(matches func(*account) bool) (found []*account) {
+	for _, a := range s.accounts {
 		if matches(a) {
 			found = append(found, a)
 		}

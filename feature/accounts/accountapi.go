@@ -15,8 +15,8 @@ import (
 )
 
 // requireAccount returns the account with a name or ID, or a refusal.
-func (b *snapshot) requireAccount(name string) (*account, error) {
-	a, err := b.knownAccount(name)
+func (s *snapshot) requireAccount(name string) (*account, error) {
+	a, err := s.knownAccount(name)
 	if a == nil && err == nil {
 		return nil, noAccount(name)
 	}
@@ -30,13 +30,13 @@ func noAccount(name string) error {
 
 // mergedCredentials returns, for each account, a synthetic credential with the combined scopes of
 // its valid credentials, and the names of those credentials.
-func (b *snapshot) mergedCredentials(now time.Time) (map[string]*credential, map[string][]string) {
+func (s *snapshot) mergedCredentials(now time.Time) (map[string]*credential, map[string][]string) {
 	actors, names := make(map[string]*credential), make(map[string][]string)
-	for id, a := range b.accounts {
+	for id, a := range s.accounts {
 		actors[id] = &credential{Account: id, limits: a.limits}
 	}
-	for _, key := range slices.Sorted(maps.Keys(b.byKey)) {
-		if c := b.byKey[key]; c.Parent == "" && !c.expired(now) {
+	for _, key := range slices.Sorted(maps.Keys(s.byKey)) {
+		if c := s.byKey[key]; c.Parent == "" && !c.expired(now) {
 			actors[c.Account].Scopes |= c.Scopes
 			names[c.Account] = append(names[c.Account], c.String())
 		}
@@ -95,15 +95,15 @@ func (g *Guard) changeAccount(r *http.Request, w api.AccountRequest) (any, error
 }
 
 // changedAccount returns a copy of an account with the name and quota from the request.
-func (b *snapshot) changedAccount(old *account, w api.AccountRequest) (account, error) {
+func (s *snapshot) changedAccount(old *account, w api.AccountRequest) (account, error) {
 	next := *old
 	switch {
-	case b.accounts[old.id] == nil:
+	case s.accounts[old.id] == nil:
 		return next, noAccount(old.id)
 	case old.id == consensus.ByCluster:
 		return next, invalid("the operator's account has no other name or quota")
 	case w.Name != "" && w.Name != old.Name:
-		if other, err := b.knownAccount(w.Name); other != nil || err != nil {
+		if other, err := s.knownAccount(w.Name); other != nil || err != nil {
 			return next, refuse(http.StatusConflict, "name: %q is taken, or has the form of an ID", w.Name)
 		}
 		if err := checkName(w.Name, tokenNameChars); err != nil {

@@ -53,13 +53,13 @@ type collection struct {
 	create fault.Call
 }
 
-func (c collection) routesAt(path string) []access.Route {
+func (coll collection) routesAt(path string) []access.Route {
 	return []access.Route{
-		{Pattern: "GET " + path, Handle: fault.JSON(http.StatusOK, c.list)},
-		{Pattern: "POST " + path, Handle: fault.JSON(http.StatusCreated, c.create)},
-		{Pattern: "GET " + path + "/{id}", Handle: fault.JSON(http.StatusOK, c.get)},
-		{Pattern: "PUT " + path + "/{id}", Handle: fault.JSON(http.StatusOK, withBody(c.change))},
-		{Pattern: "DELETE " + path + "/{id}", Handle: fault.JSON(http.StatusNoContent, c.remove)},
+		{Pattern: "GET " + path, Handle: fault.JSON(http.StatusOK, coll.list)},
+		{Pattern: "POST " + path, Handle: fault.JSON(http.StatusCreated, coll.create)},
+		{Pattern: "GET " + path + "/{id}", Handle: fault.JSON(http.StatusOK, coll.get)},
+		{Pattern: "PUT " + path + "/{id}", Handle: fault.JSON(http.StatusOK, withBody(coll.change))},
+		{Pattern: "DELETE " + path + "/{id}", Handle: fault.JSON(http.StatusNoContent, coll.remove)},
 	}
 }
 
@@ -148,15 +148,15 @@ func (g *Guard) self(r *http.Request) (any, error) {
 	return s, err
 }
 
-func (k collection) list(r *http.Request) (any, error) {
-	b, err := k.registry.refresh(r.Context())
+func (coll collection) list(r *http.Request) (any, error) {
+	b, err := coll.registry.refresh(r.Context())
 	if err != nil {
 		return nil, err
 	}
 	list := []api.Grant{}
 	for key := range b.byKey {
-		if c := b.find(key); c != nil && strings.HasPrefix(key, k.prefix) {
-			s, err := k.show(r.Context(), c)
+		if c := b.find(key); c != nil && strings.HasPrefix(key, coll.prefix) {
+			s, err := coll.show(r.Context(), c)
 			if err != nil {
 				return nil, err
 			}
@@ -169,14 +169,14 @@ func (k collection) list(r *http.Request) (any, error) {
 	return list, nil
 }
 
-func (k collection) get(r *http.Request) (any, error) {
-	b, err := k.registry.refresh(r.Context())
+func (coll collection) get(r *http.Request) (any, error) {
+	b, err := coll.registry.refresh(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	key := k.prefix + r.PathValue("id")
+	key := coll.prefix + r.PathValue("id")
 	if c := b.find(key); c != nil {
-		return k.show(r.Context(), c)
+		return coll.show(r.Context(), c)
 	}
 	return nil, noCredential(key)
 }

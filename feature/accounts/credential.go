@@ -93,30 +93,30 @@ type snapshot struct {
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
 // cannot read. Such a credential is never valid, but it still counts as existing.
 func newSnapshot(values []pinset.Value) (*snapshot, []error) {
-	b := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
+	s := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
 		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
 	}}
-	b.unreadable = make(map[string]bool)
-	b.unchanged = pinset.RequirePrefixOp(space.Access, values)
+	s.unreadable = make(map[string]bool)
+	s.unchanged = pinset.RequirePrefixOp(space.Access, values)
 	var faults []error
 	for _, v := range values {
-		if err := b.add(v); err != nil {
-			b.unreadable[v.Key] = true
+		if err := s.add(v); err != nil {
+			s.unreadable[v.Key] = true
 			faults = append(faults, fmt.Errorf("%s cannot be read: %w", v.Key, err))
 		}
 	}
-	b.resolve()
-	return b, faults
+	s.resolve()
+	return s, faults
 }
 
 // add decodes one value into the snapshot.
-func (b *snapshot) add(v pinset.Value) error {
+func (s *snapshot) add(v pinset.Value) error {
 	switch id, isAccount := strings.CutPrefix(v.Key, accountKeys); {
 	case v.Key == changeKey: // has no content
 	case v.Key == tenancyKey:
-		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
+		if err := json.Unmarshal(v.Data, &s.tenancy); err != nil {
 			// If the tenancy record is unreadable, the safe choice is to keep accounts isolated.
-			b.tenancy.ByAdmin = true
+			s.tenancy.ByAdmin = true
 			return err
 		}
 	case isAccount:
@@ -125,27 +125,27 @@ func (b *snapshot) add(v pinset.Value) error {
 			return err
 		}
 		a.id, a.revision, a.stored = id, v.Revision, true
-		b.accounts[id] = &a
+		s.accounts[id] = &a
 	default:
-		b.exists = b.exists || !strings.HasPrefix(v.Key, s3Keys)
+		s.exists = s.exists || !strings.HasPrefix(v.Key, s3Keys)
 		c, err := decodeCredential(v.Key, v.Data)
 		if err != nil {
 			return err
 		}
 		c.key, c.revision = v.Key, v.Revision
-		b.byKey[v.Key] = &c
+		s.byKey[v.Key] = &c
 	}
 	return nil
 }
 
 // find returns the credential with a key, or nil. An issued token is returned with its parent's
 // account and quota, and with at most its parent's scopes and lifetime.
-func (b *snapshot) find(key string) *credential {
-	c := b.byKey[key]
+func (s *snapshot) find(key string) *credential {
+	c := s.byKey[key]
 	if c == nil || c.Parent == "" {
 		return c
 	}
-	parent := b.byKey[c.Parent]
+	parent := s.byKey[c.Parent]
 	if parent == nil || string(parent.Hash) != string(c.ParentHash) {
 		return nil
 	}
@@ -159,9 +159,9 @@ func (b *snapshot) find(key string) *credential {
 }
 
 // token returns the token with a secret, or nil.
-func (b *snapshot) token(secret string) *credential {
+func (s *snapshot) token(secret string) *credential {
 	hash := hashSecret(secret)
-	if c := b.find(tokenKeys + idOf(hash)); c != nil && subtle.ConstantTimeCompare(c.Hash, hash) == 1 {
+	if c := s.find(tokenKeys + idOf(hash)); c != nil && subtle.ConstantTimeCompare(c.Hash, hash) == 1 {
 		return c
 	}
 	return nil

@@ -36,13 +36,13 @@ func PersonOf(ctx context.Context) string { return IdentityOf(ctx).person }
 
 // personFor returns the caller's name for change histories, or "" if the account's name already
 // identifies the caller. For a session it uses the name of the parent credential.
-func (b *snapshot) personFor(who Identity) string {
+func (s *snapshot) personFor(who Identity) string {
 	c := who.credential
 	if c == nil {
 		return who.Name // the name in a client certificate or in a kubo authorization
 	}
-	c = cmp.Or(b.byKey[c.Parent], c)
-	if a := b.accounts[c.Account]; c.Account == c.String() || a != nil && a.Name == c.Name {
+	c = cmp.Or(s.byKey[c.Parent], c)
+	if a := s.accounts[c.Account]; c.Account == c.String() || a != nil && a.Name == c.Name {
 		return ""
 	}
 	return c.Name

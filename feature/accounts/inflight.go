@@ -36,13 +36,13 @@ type inFlight struct {
 
 // mayContinue reports whether the request is still authorized. An expired credential or newly
 // enabled tenancy stops only endless requests, such as streams.
-func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
-	if q.anonymous {
-		return !b.exists
+func (f *inFlight) mayContinue(s *snapshot, now time.Time) bool {
+	if f.anonymous {
+		return !s.exists
 	}
-	c := b.find(q.key)
-	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.Allows(q.need) &&
-		!(q.endless && (c.expired(now) || q.seesAll && b.tenancy.on() && c.owner().Confined))
+	c := s.find(f.key)
+	return c != nil && bytes.Equal(c.Hash, f.hash) && c.Scopes.Allows(f.need) &&
+		!(f.endless && (c.expired(now) || f.seesAll && s.tenancy.on() && c.owner().Confined))
 }
 
 // begin returns a request context that is cancelled if the credential is revoked. The caller must
@@ -55,19 +55,19 @@ func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 
 // track registers a running request, with or without a credential. Its results are described at
 // Registry.begin.
-func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, end func() bool) {
+func (r *Registry) track(ctx context.Context, f *inFlight) (_ context.Context, end func() bool) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	q.cancel = cancel
+	f.cancel = cancel
 	r.running.mu.Lock()
-	r.running.requests[q] = struct{}{}
+	r.running.requests[f] = struct{}{}
 	r.running.mu.Unlock()
 	// The credential may have been revoked between its check and this registration.
-	if !q.mayContinue(r.cached(), r.peers.Now()) {
-		q.cancel(errRevoked)
+	if !f.mayContinue(r.cached(), r.peers.Now()) {
+		f.cancel(errRevoked)
 	}
 	return ctx, func() bool {
 		r.running.mu.Lock()
-		delete(r.running.requests, q)
+		delete(r.running.requests, f)
 		r.running.mu.Unlock()
 		defer cancel(nil)
 		return errors.Is(context.Cause(ctx), errRevoked)
@@ -83,11 +83,11 @@ func (r *Registry) expire(ctx context.Context) error {
 }
 
 // cancelRevoked cancels the requests whose credential is no longer valid.
-func (n *requestTracker) cancelRevoked(b *snapshot, now time.Time) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for q := range n.requests {
-		if !q.mayContinue(b, now) {
+func (t *requestTracker) cancelRevoked(s *snapshot, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for q := range t.requests {
+		if !q.mayContinue(s, now) {
 			q.cancel(errRevoked)
 		}
 	}

@@ -135,23 +135,23 @@ func (g *Guard) issueToken(r *http.Request, parent *credential,
 }
 
 // change updates a credential with the fields that a request sets. Some fields are immutable.
-func (k collection) change(r *http.Request, w api.GrantRequest) (any, error) {
+func (coll collection) change(r *http.Request, w api.GrantRequest) (any, error) {
 	id := r.PathValue("id")
 	switch {
-	case k.prefix == userKeys && w.Name != "" && w.Name != id:
+	case coll.prefix == userKeys && w.Name != "" && w.Name != id:
 		return nil, invalid("name: a user cannot be renamed")
-	case k.prefix == tokenKeys && w.Password != "":
+	case coll.prefix == tokenKeys && w.Password != "":
 		return nil, invalid("password: a token has none")
-	case k.prefix == s3Keys && w.Name+w.Password != "":
+	case coll.prefix == s3Keys && w.Name+w.Password != "":
 		return nil, invalid("an S3 key has no password, and cannot be renamed")
-	case k.prefix == tokenKeys && w.Name != "":
+	case coll.prefix == tokenKeys && w.Name != "":
 		return nil, invalid("name: a token cannot be renamed")
 	}
-	changed, err := k.update(r, k.prefix+id, w)
+	changed, err := coll.update(r, coll.prefix+id, w)
 	if err != nil {
 		return nil, err
 	}
-	return k.show(r.Context(), changed)
+	return coll.show(r.Context(), changed)
 }
 
 func (g *Guard) update(r *http.Request, key string,
@@ -182,9 +182,9 @@ func (g *Guard) update(r *http.Request, key string,
 	return changed, err
 }
 
-func (k collection) remove(r *http.Request) (any, error) {
-	key, absent := k.prefix+r.PathValue("id"), false
-	err := k.registry.change(r.Context(), func(e *edit) error {
+func (coll collection) remove(r *http.Request) (any, error) {
+	key, absent := coll.prefix+r.PathValue("id"), false
+	err := coll.registry.change(r.Context(), func(e *edit) error {
 		c := e.byKey[key]
 		if e.unreadable[key] {
 			consensus.Describe(r.Context(), "revoke the unreadable %s", &credential{key: key})
@@ -196,10 +196,10 @@ func (k collection) remove(r *http.Request) (any, error) {
 			// An earlier request may have removed the credential and lost its response. Commit an empty
 			// change anyway, to wait until all peers have applied that removal.
 			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
-			return k.refuseName(e.snapshot, r.PathValue("id"))
+			return coll.refuseName(e.snapshot, r.PathValue("id"))
 		}
 		consensus.Describe(r.Context(), "revoke %s", c)
-		if err := k.checkLastAdmin(e.snapshot, c, r); err != nil {
+		if err := coll.checkLastAdmin(e.snapshot, c, r); err != nil {
 			return err
 		}
 		e.remove(c)
@@ -218,10 +218,10 @@ func (k collection) remove(r *http.Request) (any, error) {
 
 // refuseName handles a name that was given in place of an ID. If credentials have that name, it
 // returns an error that lists their IDs.
-func (k collection) refuseName(b *snapshot, name string) error {
+func (coll collection) refuseName(s *snapshot, name string) error {
 	var ids []string
-	for key, c := range b.byKey {
-		if id, ok := strings.CutPrefix(key, k.prefix); ok && c.Name == name {
+	for key, c := range s.byKey {
+		if id, ok := strings.CutPrefix(key, coll.prefix); ok && c.Name == name {
 			ids = append(ids, id)
 		}
 	}
@@ -236,14 +236,14 @@ func (k collection) refuseName(b *snapshot, name string) error {
 // checkLastAdmin refuses to revoke or weaken the last admin credential. The exceptions are: another
 // admin credential lasts at least as long, an admin token is configured, or the request has
 // force=true.
-func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
+func (g *Guard) checkLastAdmin(s *snapshot, c *credential, r *http.Request) error {
 	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // a missing or invalid value means false
 	now := g.now()
 	if force || g.settings.Load().admin != nil || !c.isAdmin(now) {
 		return nil
 	}
 	advice := "create another one first"
-	for _, other := range b.byKey {
+	for _, other := range s.byKey {
 		switch {
 		case other.key == c.key:
 		case other.canReplaceAdmin(c, now):

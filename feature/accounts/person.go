@@ -57,11 +57,11 @@ func (p *provider) personOf(sent claims) (who person, err error) {
 // personID returns the ID of a person's credential and account. Normally the ID is the OpenID
 // Connect subject. If a person of another issuer already has that ID, it is "ISSUER-HASH SUBJECT".
 // Subjects have no spaces, so the two forms never collide.
-func (b *snapshot) personID(who person) string {
+func (s *snapshot) personID(who person) string {
 	qualified := idOf(hashSecret(who.issuer)) + " " + who.subject
-	plain := b.accounts[personAccountPrefix+who.subject]
+	plain := s.accounts[personAccountPrefix+who.subject]
 	taken := plain != nil && plain.Issuer != "" && plain.Issuer != who.issuer
-	if taken || b.accounts[personAccountPrefix+qualified] != nil {
+	if taken || s.accounts[personAccountPrefix+qualified] != nil {
 		return qualified
 	}
 	return who.subject
@@ -109,10 +109,10 @@ func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) 
 }
 
 // withoutIssuer returns the accounts of people that release 0.3 has stored without an issuer.
-func (b *snapshot) withoutIssuer() []*account {
-	return b.accountsWhere(func(a *account) bool {
+func (s *snapshot) withoutIssuer() []*account {
+	return s.accountsWhere(func(a *account) bool {
 		return strings.HasPrefix(a.id, personAccountPrefix) && a.Issuer == "" &&
-			!b.unreadable[accountKeys+a.id]
+			!s.unreadable[accountKeys+a.id]
 	})
 }
 

@@ -27,13 +27,13 @@ type refusal struct {
 	planted bool          // the request has a session cookie that another page has set
 }
 
-func (f *refusal) Error() string { return f.text }
+func (r *refusal) Error() string { return r.text }
 
 // HTTPStatus is the status of the response.
-func (f *refusal) HTTPStatus() int { return f.status }
+func (r *refusal) HTTPStatus() int { return r.status }
 
 // ErrorCode is the specific code of the response, if it has one.
-func (f *refusal) ErrorCode() api.ErrorCode { return f.code }
+func (r *refusal) ErrorCode() api.ErrorCode { return r.code }
 
 func refuse(status int, format string, args ...any) *refusal {
 	return &refusal{status: status, text: fmt.Sprintf(format, args...)}

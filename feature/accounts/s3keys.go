@@ -105,22 +105,22 @@ type s3Options struct {
 }
 
 // version returns the record version in which an S3 key with these options is stored.
-func (t s3Options) version() int {
-	if t.Kind == api.Private || t.ObjectsOnly {
+func (o s3Options) version() int {
+	if o.Kind == api.Private || o.ObjectsOnly {
 		return strictVersion
 	}
 	return version
 }
 
 // String describes the S3 options for the audit log. It is empty or begins with a comma.
-func (t s3Options) String() (text string) {
-	if t.Kind != "" {
-		text += ", new buckets " + t.Kind
+func (o s3Options) String() (text string) {
+	if o.Kind != "" {
+		text += ", new buckets " + o.Kind
 	}
-	if t.ObjectsOnly {
+	if o.ObjectsOnly {
 		text += ", objects only"
 	}
-	if t.NoDelete {
+	if o.NoDelete {
 		text += ", no deletion"
 	}
 	return text

@@ -168,17 +168,17 @@ func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 
 // snapshot returns the credentials against which a request is checked. Without a leader, a read of
 // the console gets the cached credentials with stale set, so that the console can show the outage.
-func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refusal) {
+func (g *Guard) snapshot(r *http.Request) (s *snapshot, stale bool, fault *refusal) {
 	ctx, reads := r.Context(), readsConsole(r)
 	if reads {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 	}
-	b, err := g.registry.current(ctx)
+	s, err := g.registry.current(ctx)
 	switch {
 	case err == nil:
-		return b, false, nil
+		return s, false, nil
 	case reads && !g.state.Now().Refuses(peerstate.Rules):
 		return g.registry.cached(), true, nil
 	}

@@ -40,36 +40,36 @@ func newFallbackSource(b *Backups) *fallbackSource {
 	return &fallbackSource{b: b, ctx: ctx, cancel: cancel}
 }
 
-func (r *fallbackSource) close() error {
-	r.cancel()
-	r.gate.Close()
+func (f *fallbackSource) close() error {
+	f.cancel()
+	f.gate.Close()
 	return nil
 }
 
 // current returns a source reader for each source. It rereads the applied state on every call.
 // Otherwise it could miss a new source, and a file tree restored from that source would count as
 // lost.
-func (r *fallbackSource) current() ([]*sourceReader, error) {
-	ctx := consensus.WithStale(r.ctx)
-	value, err := r.b.state.Value(ctx, r.b.sources.Prefix+sourcesID)
+func (f *fallbackSource) current() ([]*sourceReader, error) {
+	ctx := consensus.WithStale(f.ctx)
+	value, err := f.b.state.Value(ctx, f.b.sources.Prefix+sourcesID)
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
 		return nil, err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if value.Revision == r.revision {
-		return r.readers, nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if value.Revision == f.revision {
+		return f.readers, nil
 	}
-	now, err := r.b.sources.Get(ctx, sourcesID)
+	now, err := f.b.sources.Get(ctx, sourcesID)
 	if err != nil {
 		return nil, err
 	}
 	var next []*sourceReader
 	for _, s := range now.Value.All {
-		one := readerByID(r.readers, s.ID)
+		one := readerByID(f.readers, s.ID)
 		if one == nil {
-			one = newSourceReader(r.ctx, r.b, s)
-			r.gate.Go(one.serve)
+			one = newSourceReader(f.ctx, f.b, s)
+			f.gate.Go(one.serve)
 		}
 		one.setLocation(s.Where)
 		if s.Committed {
@@ -77,12 +77,12 @@ func (r *fallbackSource) current() ([]*sourceReader, error) {
 		}
 		next = append(next, one)
 	}
-	for _, old := range r.readers {
+	for _, old := range f.readers {
 		if !slices.Contains(next, old) {
 			old.cancel()
 		}
 	}
-	r.revision, r.readers = now.Revision, next
+	f.revision, f.readers = now.Revision, next
 	return next, nil
 }
 
@@ -94,8 +94,8 @@ func readerByID(all []*sourceReader, id string) *sourceReader {
 }
 
 // follow opens a source reader for each new source, and closes those of ended sources.
-func (r *fallbackSource) follow(context.Context) error {
-	_, err := r.current()
+func (f *fallbackSource) follow(context.Context) error {
+	_, err := f.current()
 	return err
 }
 
@@ -115,8 +115,8 @@ func (b *Backups) removeCatalogs() error {
 }
 
 // Get implements exchange.FallbackSource.
-func (r *fallbackSource) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
-	all, failure := r.current()
+func (f *fallbackSource) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
+	all, failure := f.current()
 	for _, s := range all {
 		data, err := s.get(ctx, c)
 		if data != nil {
@@ -128,12 +128,12 @@ func (r *fallbackSource) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
 }
 
 // await returns when this peer serves a source, and reports the problems of its snapshot.
-func (r *fallbackSource) await(ctx context.Context, id string,
+func (f *fallbackSource) await(ctx context.Context, id string,
 	report func(repository.Problem)) error {
-	if err := r.b.state.Barrier(ctx); err != nil {
+	if err := f.b.state.Barrier(ctx); err != nil {
 		return err
 	}
-	all, err := r.current()
+	all, err := f.current()
 	s := readerByID(all, id)
 	if err != nil || s == nil {
 		return err

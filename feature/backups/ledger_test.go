@@ -115,7 +115,7 @@ func TestASnapshotWithAMissingPinIsIncompleteWhoeverMadeIt(t *testing.T) {
 func TestWhichRequestsResumeARestore(t *testing.T) {
 	at := func(key string) location { return location{From: "s3://to", S3: folder.Access{Key: key}} }
 	for name, row := range map[string]struct {
-		edit    func(r *backupState, again *job)
+		edit    func(b *backupState, again *job)
 		resumes bool
 	}{
 		"a new key":                      {func(*backupState, *job) {}, true},
@@ -149,19 +149,19 @@ func TestWhichRequestsResumeARestore(t *testing.T) {
 }
 
 func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
-	r, began := backupState{}, time.Now()
+	b, began := backupState{}, time.Now()
 	var pauses []time.Duration
-	for now := began; now.Sub(began) < time.Hour; now = r.NotBefore {
-		r.Job = &job{jobRequest: jobRequest{Kind: api.JobBackup}}
-		r.end(errors.New("full"), now)
-		pauses = append(pauses, r.NotBefore.Sub(now))
+	for now := began; now.Sub(began) < time.Hour; now = b.NotBefore {
+		b.Job = &job{jobRequest: jobRequest{Kind: api.JobBackup}}
+		b.end(errors.New("full"), now)
+		pauses = append(pauses, b.NotBefore.Sub(now))
 	}
 	if pauses[0] != minRetryPause || pauses[len(pauses)-1] != maxRetryPause ||
-		!r.FailingSince.Equal(began) {
-		t.Errorf("the pauses are %v, since %s", pauses, r.FailingSince)
+		!b.FailingSince.Equal(began) {
+		t.Errorf("the pauses are %v, since %s", pauses, b.FailingSince)
 	}
-	if r.end(nil, began); r.Failure != "" || !r.NotBefore.IsZero() {
-		t.Errorf("a success leaves %+v", r.ledger)
+	if b.end(nil, began); b.Failure != "" || !b.NotBefore.IsZero() {
+		t.Errorf("a success leaves %+v", b.ledger)
 	}
 }
 

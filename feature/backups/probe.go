@@ -84,28 +84,28 @@ func (b *Backups) timedOutProbe(q *snapshotQuery) probeResult {
 }
 
 func (b *Backups) probe(ctx context.Context, q *snapshotQuery,
-	waiting func(error)) (s probeResult) {
+	waiting func(error)) (r probeResult) {
 	f, place, err := b.open(ctx, q.Where, waiting)
 	var ids []string
 	if err == nil {
 		ids, err = b.repositoryIn(f, place, "", ledger{}).IDs(ctx)
 	}
 	if err == nil && len(ids) == 0 {
-		s.Missing, err = isMissing(ctx, f)
+		r.Missing, err = isMissing(ctx, f)
 	}
-	if s.Missing && folder.IsBucket(place) {
+	if r.Missing && folder.IsBucket(place) {
 		err = errors.New("the bucket does not exist")
 	}
-	s.Place, s.OwnDisk = place, b.onOwnDisk(place)
+	r.Place, r.OwnDisk = place, b.onOwnDisk(place)
 	if err != nil && place != "" {
-		s.Error = err.Error()
+		r.Error = err.Error()
 	}
 	for _, id := range ids {
 		if strings.HasPrefix(id, q.Snapshot) {
-			s.Latest = id
+			r.Latest = id
 		}
 	}
-	return s
+	return r
 }
 
 // isMissing reports whether the directory or the bucket of a folder does not exist.
@@ -168,8 +168,8 @@ func (b *Backups) probeMembers(ctx context.Context,
 }
 
 // missingRank is a sort key: 1 if the directory is missing on the member, and otherwise 0.
-func (s probeResult) missingRank() int {
-	if s.Missing {
+func (r probeResult) missingRank() int {
+	if r.Missing {
 		return 1
 	}
 	return 0

@@ -113,9 +113,9 @@ func (l *ledger) jobByID(id string) *job {
 }
 
 // sourceByID returns nil for a source that has ended.
-func (r *backupState) sourceByID(id string) *restoreSource {
-	if i := slices.IndexFunc(r.sources, func(s restoreSource) bool { return s.ID == id }); i >= 0 {
-		return &r.sources[i]
+func (b *backupState) sourceByID(id string) *restoreSource {
+	if i := slices.IndexFunc(b.sources, func(s restoreSource) bool { return s.ID == id }); i >= 0 {
+		return &b.sources[i]
 	}
 	return nil
 }

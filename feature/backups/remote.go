@@ -95,7 +95,7 @@ func (r remoteFolder) ReadAt(ctx context.Context, name string, p []byte,
 type readerAt func(p []byte, offset int64) (int, error)
 
 // ReadAt implements io.ReaderAt.
-func (f readerAt) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
+func (r readerAt) ReadAt(p []byte, offset int64) (int, error) { return r(p, offset) }
 
 // Open implements folder.Folder.
 func (r remoteFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
@@ -118,19 +118,19 @@ func (remoteFolder) Put(context.Context, string, []byte) error { return errReadO
 // Remove implements folder.Folder.
 func (remoteFolder) Remove(context.Context, string) error { return errReadOnly }
 
-func (q *fileRequest) check() error {
-	if !fs.ValidPath(q.Name) || q.Offset < 0 || q.Length < 0 || q.Length > maxPiece {
-		return fmt.Errorf("invalid request for %q", q.Name)
+func (r *fileRequest) check() error {
+	if !fs.ValidPath(r.Name) || r.Offset < 0 || r.Length < 0 || r.Length > maxPiece {
+		return fmt.Errorf("invalid request for %q", r.Name)
 	}
 	return nil
 }
 
-func (b *Backups) serveList(ctx context.Context, q *fileRequest) (fileListing, error) {
-	f, _, err := b.open(ctx, q.Where, nil)
-	if err := errors.Join(err, q.check()); err != nil {
+func (b *Backups) serveList(ctx context.Context, r *fileRequest) (fileListing, error) {
+	f, _, err := b.open(ctx, r.Where, nil)
+	if err := errors.Join(err, r.check()); err != nil {
 		return nil, err
 	}
-	files, err := f.List(ctx, q.Name)
+	files, err := f.List(ctx, r.Name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -144,13 +144,13 @@ func (b *Backups) serveList(ctx context.Context, q *fileRequest) (fileListing, e
 	return sizes, err
 }
 
-func (b *Backups) serveRead(ctx context.Context, q *fileRequest) ([]byte, error) {
-	f, _, err := b.open(ctx, q.Where, nil)
-	if err := errors.Join(err, q.check()); err != nil {
+func (b *Backups) serveRead(ctx context.Context, r *fileRequest) ([]byte, error) {
+	f, _, err := b.open(ctx, r.Where, nil)
+	if err := errors.Join(err, r.check()); err != nil {
 		return nil, err
 	}
-	piece := make([]byte, 1+q.Length)
-	n, err := f.ReadAt(ctx, q.Name, piece[1:], q.Offset)
+	piece := make([]byte, 1+r.Length)
+	n, err := f.ReadAt(ctx, r.Name, piece[1:], r.Offset)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return []byte{pieceMissing}, nil

@@ -191,12 +191,12 @@ func (b *Backups) plan(ctx context.Context, j *job) (api.BackupJob, error) {
 // resumedBy returns the earlier restore that the job j resumes, or nil. The earlier restore must
 // have committed its state. In addition, it must have failed to read its content, or j must have a
 // different access key.
-func (r *backupState) resumedBy(j *job) *job {
+func (b *backupState) resumedBy(j *job) *job {
 	if j.Kind != api.JobRestore || j.Force {
 		return nil
 	}
-	for _, s := range r.sources {
-		earlier := r.jobByID(s.ID)
+	for _, s := range b.sources {
+		earlier := b.jobByID(s.ID)
 		if earlier == nil || !earlier.ended() || earlier.Restored == nil {
 			continue
 		}
@@ -231,10 +231,10 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 }
 
 // renewKey replaces the location, and thus the access key, of all sources at a destination.
-func (r *backupState) renewKey(place string, at location) {
-	for i, s := range r.sources {
+func (b *backupState) renewKey(place string, at location) {
+	for i, s := range b.sources {
 		if samePlace(s.Place, place) && s.Where != at {
-			r.sources[i].Where, r.sources[i].Error = at, ""
+			b.sources[i].Where, b.sources[i].Error = at, ""
 		}
 	}
 }

@@ -179,10 +179,10 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 }
 
 // end finishes the current job, as failed if err is not nil.
-func (r *backupState) end(err error, now time.Time) {
-	j := r.Job
+func (b *backupState) end(err error, now time.Time) {
+	j := b.Job
 	j.finish(api.JobDone, now)
-	if s := r.sourceByID(j.ID); s != nil {
+	if s := b.sourceByID(j.ID); s != nil {
 		// Even a failed restore may have committed pins, which need the blocks of the source.
 		s.Committed = true
 	}
@@ -192,8 +192,8 @@ func (r *backupState) end(err error, now time.Time) {
 	switch {
 	case j.Kind != api.JobBackup:
 	case err != nil && !errors.Is(err, errPartialPurge):
-		r.fail(j.Error, now)
+		b.fail(j.Error, now)
 	default:
-		r.Failure, r.FailingSince, r.NotBefore = "", time.Time{}, time.Time{}
+		b.Failure, b.FailingSince, b.NotBefore = "", time.Time{}, time.Time{}
 	}
 }

@@ -37,8 +37,8 @@ func (s shortfall) apply(j *api.BackupJob) {
 }
 
 // setShortfall records the shortfall of a restore, unless its source has ended meanwhile.
-func (r *backupState) setShortfall(id string, s shortfall) {
-	if j := r.jobByID(id); j != nil && r.sourceByID(id) != nil {
+func (b *backupState) setShortfall(id string, s shortfall) {
+	if j := b.jobByID(id); j != nil && b.sourceByID(id) != nil {
 		j.Shortfall = s
 	}
 }

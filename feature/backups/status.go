@@ -175,11 +175,11 @@ type jobProgress struct {
 	read, written   uint64
 }
 
-func (h *progressTracker) lastAdvance(j *api.BackupJob) time.Time {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if now := (jobProgress{j.ID, j.State, j.Step, j.Read, j.Written}); now != h.seen {
-		h.seen, h.at = now, j.Updated
+func (t *progressTracker) lastAdvance(j *api.BackupJob) time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if now := (jobProgress{j.ID, j.State, j.Step, j.Read, j.Written}); now != t.seen {
+		t.seen, t.at = now, j.Updated
 	}
-	return h.at
+	return t.at
 }

@@ -18,38 +18,38 @@ func newSwappableFolder(f folder.Folder) *swappableFolder {
 	return r
 }
 
-func (r *swappableFolder) swap(f folder.Folder) { r.underlying.Store(&f) }
+func (s *swappableFolder) swap(f folder.Folder) { s.underlying.Store(&f) }
 
-func (r *swappableFolder) current() folder.Folder { return *r.underlying.Load() }
+func (s *swappableFolder) current() folder.Folder { return *s.underlying.Load() }
 
 // List implements folder.Folder.
-func (r *swappableFolder) List(ctx context.Context, dir string) (map[string]folder.File, error) {
-	return r.current().List(ctx, dir)
+func (s *swappableFolder) List(ctx context.Context, dir string) (map[string]folder.File, error) {
+	return s.current().List(ctx, dir)
 }
 
 // Open implements folder.Folder.
-func (r *swappableFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	return r.current().Open(ctx, name)
+func (s *swappableFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	return s.current().Open(ctx, name)
 }
 
 // ReadAt implements folder.Folder.
-func (r *swappableFolder) ReadAt(ctx context.Context, name string, p []byte,
+func (s *swappableFolder) ReadAt(ctx context.Context, name string, p []byte,
 	offset int64) (int, error) {
-	return r.current().ReadAt(ctx, name, p, offset)
+	return s.current().ReadAt(ctx, name, p, offset)
 }
 
 // Create implements folder.Folder.
-func (r *swappableFolder) Create(ctx context.Context, name string,
+func (s *swappableFolder) Create(ctx context.Context, name string,
 	write func(io.Writer) error) error {
-	return r.current().Create(ctx, name, write)
+	return s.current().Create(ctx, name, write)
 }
 
 // Put implements folder.Folder.
-func (r *swappableFolder) Put(ctx context.Context, name string, data []byte) error {
-	return r.current().Put(ctx, name, data)
+func (s *swappableFolder) Put(ctx context.Context, name string, data []byte) error {
+	return s.current().Put(ctx, name, data)
 }
 
 // Remove implements folder.Folder.
-func (r *swappableFolder) Remove(ctx context.Context, name string) error {
-	return r.current().Remove(ctx, name)
+func (s *swappableFolder) Remove(ctx context.Context, name string) error {
+	return s.current().Remove(ctx, name)
 }

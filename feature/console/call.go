@@ -69,9 +69,9 @@ type call struct {
 type handler func(*call) error
 
 // serve converts a console handler to an HTTP handler, which renders any error as an error page.
-func (f *baseHandler) serve(handle handler) http.HandlerFunc {
+func (h *baseHandler) serve(handle handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_ = handle.orShow(errorPage)(&call{baseHandler: f, w: w, r: r, ctx: r.Context(),
+		_ = handle.orShow(errorPage)(&call{baseHandler: h, w: w, r: r, ctx: r.Context(),
 			status: http.StatusOK}) // there is no error to handle, because errorPage never fails
 	}
 }

@@ -48,39 +48,39 @@ type contentIndex struct {
 // newContentIndex returns an index with an empty cache. The index also serves other members'
 // requests for descriptions.
 func newContentIndex(describe describer, peers link.Members) *contentIndex {
-	s := &contentIndex{describe: describe, peers: peers}
+	x := &contentIndex{describe: describe, peers: peers}
 	// lru.New fails only for a size below 1.
-	s.cache, _ = lru.New[clusterapi.Cid, ContentInfo](maxCachedContents)
-	s.method = link.NewMethod(peers, "/node/contents", contentsTimeout, s.handleRequest)
-	return s
+	x.cache, _ = lru.New[clusterapi.Cid, ContentInfo](maxCachedContents)
+	x.method = link.NewMethod(peers, "/node/contents", contentsTimeout, x.handleRequest)
+	return x
 }
 
-func (s *contentIndex) handleRequest(ctx context.Context,
+func (x *contentIndex) handleRequest(ctx context.Context,
 	cids []clusterapi.Cid) (map[clusterapi.Cid]ContentInfo, error) {
-	found, _ := s.describeLocal(ctx, cids)
+	found, _ := x.describeLocal(ctx, cids)
 	return found, nil
 }
 
 // Describe describes the content of the CIDs, and omits unknown ones. It waits at most a second for
 // other members.
-func (s *contentIndex) Describe(ctx context.Context,
+func (x *contentIndex) Describe(ctx context.Context,
 	cids []clusterapi.Cid) map[clusterapi.Cid]ContentInfo {
-	found, missing := s.describeLocal(ctx, cids)
+	found, missing := x.describeLocal(ctx, cids)
 	missing = missing[:min(len(missing), maxCids)]
 	if len(missing) == 0 {
 		return found
 	}
-	s.callMembers(ctx, missing, found)
+	x.callMembers(ctx, missing, found)
 	return found
 }
 
 // callMembers requests descriptions of the missing CIDs from other members, and adds them to the
 // map found. It stops waiting as soon as all CIDs are described.
-func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid,
+func (x *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid,
 	found map[clusterapi.Cid]ContentInfo) {
 	// If listing the members fails, none is called and the CIDs stay unknown.
-	members, _ := s.peers.MemberNames(ctx)
-	delete(members, s.peers.ID())
+	members, _ := x.peers.MemberNames(ctx)
+	delete(members, x.peers.ID())
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
@@ -88,10 +88,10 @@ func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid
 	for id := range members {
 		calls.Go(func() {
 			// A failed request counts as an empty reply.
-			reply, _ := s.method.Call(ctx, id, missing)
+			reply, _ := x.method.Call(ctx, id, missing)
 			mu.Lock()
 			defer mu.Unlock()
-			if s.mergeReply(reply, missing, found) {
+			if x.mergeReply(reply, missing, found) {
 				cancel()
 			}
 		})
@@ -101,13 +101,13 @@ func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid
 
 // mergeReply adds a member's descriptions to the map found and to the cache. It reports whether all
 // requested CIDs now have a description.
-func (s *contentIndex) mergeReply(reply map[clusterapi.Cid]ContentInfo, requested []clusterapi.Cid,
+func (x *contentIndex) mergeReply(reply map[clusterapi.Cid]ContentInfo, requested []clusterapi.Cid,
 	found map[clusterapi.Cid]ContentInfo) (complete bool) {
 	complete = true
 	for _, c := range requested {
 		if about, ok := reply[c]; ok {
 			found[c] = about
-			s.cache.Add(c, about)
+			x.cache.Add(c, about)
 		}
 		_, known := found[c]
 		complete = complete && known
@@ -117,15 +117,15 @@ func (s *contentIndex) mergeReply(reply map[clusterapi.Cid]ContentInfo, requeste
 
 // describeLocal describes CIDs from the cache and from this peer's blocks. It also returns the CIDs
 // that it cannot describe.
-func (s *contentIndex) describeLocal(ctx context.Context,
+func (x *contentIndex) describeLocal(ctx context.Context,
 	cids []clusterapi.Cid) (found map[clusterapi.Cid]ContentInfo, missing []clusterapi.Cid) {
 	found = make(map[clusterapi.Cid]ContentInfo, len(cids))
 	for _, c := range cids {
-		about, ok := s.cache.Get(c)
+		about, ok := x.cache.Get(c)
 		if !ok {
-			about.Bytes, about.Kind, ok = s.describe(ctx, c)
+			about.Bytes, about.Kind, ok = x.describe(ctx, c)
 			if ok {
-				s.cache.Add(c, about)
+				x.cache.Add(c, about)
 			}
 		}
 		if ok {
@@ -140,9 +140,9 @@ func (s *contentIndex) describeLocal(ctx context.Context,
 // Describe returns the size and the kind of the content below a CID. The kind is "file", "folder",
 // "website" (a folder with an index.html) or "data". Describe reads only the root block; known is
 // false if that block is missing on this peer.
-func (s nodeBlocks) Describe(ctx context.Context,
+func (b nodeBlocks) Describe(ctx context.Context,
 	c clusterapi.Cid) (bytes uint64, kind string, known bool) {
-	block, err := s.node.Blockstore.Get(ctx, c.Cid)
+	block, err := b.node.Blockstore.Get(ctx, c.Cid)
 	if err != nil {
 		return 0, "", false
 	}

@@ -35,37 +35,37 @@ type treeFinder struct {
 
 func mfsTree(c *call) fileTree { return fileTree{"Files", filesRoot, nil, mfsBackend{c}} }
 
-func (pf *treeFinder) nameTree(c *call, n api.Name) fileTree {
-	return fileTree{n.Called(), namePath(n.IPNS), &n, versionBackend{c, pf, n.Current(), n}}
+func (f *treeFinder) nameTree(c *call, n api.Name) fileTree {
+	return fileTree{n.Called(), namePath(n.IPNS), &n, versionBackend{c, f, n.Current(), n}}
 }
 
 // rootOfPin returns the root entry of a pin's content, as a read-only file tree.
-func (pf *treeFinder) rootOfPin(c *call, title string, cid clusterapi.Cid) treeEntry {
-	content := versionBackend{c: c, trees: pf, version: api.Version{Cid: cid.String()}}
+func (f *treeFinder) rootOfPin(c *call, title string, cid clusterapi.Cid) treeEntry {
+	content := versionBackend{c: c, trees: f, version: api.Version{Cid: cid.String()}}
 	return treeEntry{entry{Hash: cid.String()}, fileTree{title, pinPath(cid), nil, content}, "/"}
 }
 
 // withTree passes a file tree to a handler: the published name in the request path if there is one,
 // and otherwise the tree of `ipfs files`.
-func (pf *treeFinder) withTree(handle func(*call, fileTree) error) handler {
+func (f *treeFinder) withTree(handle func(*call, fileTree) error) handler {
 	return func(c *call) error {
 		if c.r.PathValue("name") == "" {
 			return handle(c, mfsTree(c))
 		}
-		n, err := pf.sites.Get(c.ctx, c.r.PathValue("name"))
+		n, err := f.sites.Get(c.ctx, c.r.PathValue("name"))
 		if err != nil {
 			return err
 		}
-		return handle(c, pf.nameTree(c, n))
+		return handle(c, f.nameTree(c, n))
 	}
 }
 
 // page returns the URL of the page for a path.
-func (pl fileTree) page(p string) string {
+func (t fileTree) page(p string) string {
 	if p == "/" {
-		return pl.Base
+		return t.Base
 	}
-	return withQuery(pl.Base, url.Values{"path": {p}})
+	return withQuery(t.Base, url.Values{"path": {p}})
 }
 
 // withQuery adds parameters to a URL.
@@ -77,18 +77,18 @@ func withQuery(to string, q url.Values) string {
 }
 
 // nameAt returns the name of the file or folder at a path.
-func (pl fileTree) nameAt(p string) string {
+func (t fileTree) nameAt(p string) string {
 	if p == "/" {
-		return pl.Title
+		return t.Title
 	}
 	return path.Base(p)
 }
 
 // crumbs returns the breadcrumb links for a path, beginning with the content list.
-func (pl fileTree) crumbs(p string) (above []anchor) {
+func (t fileTree) crumbs(p string) (above []anchor) {
 	for p != "/" {
 		p = path.Dir(p)
-		above = append(above, anchor{Title: pl.nameAt(p), Path: pl.page(p)})
+		above = append(above, anchor{Title: t.nameAt(p), Path: t.page(p)})
 	}
 	above = append(above, anchor{Title: "Content", Path: pinsRoot})
 	slices.Reverse(above)
@@ -96,15 +96,15 @@ func (pl fileTree) crumbs(p string) (above []anchor) {
 }
 
 // checkFree returns an error if a path already exists, or if its parent is not a folder.
-func (pl fileTree) checkFree(p string) error {
-	if _, err := pl.stat(p); err == nil {
+func (t fileTree) checkFree(p string) error {
+	if _, err := t.stat(p); err == nil {
 		return fault.Errorf(http.StatusConflict, "%s already exists", p)
 	} else if fault.Status(err) != http.StatusNotFound {
 		return err
 	}
-	above, err := pl.stat(path.Dir(p))
+	above, err := t.stat(path.Dir(p))
 	if err == nil && !above.isFolder() {
-		return badRequest("%s is not a folder", pl.nameAt(path.Dir(p)))
+		return badRequest("%s is not a folder", t.nameAt(path.Dir(p)))
 	}
 	return err
 }
@@ -135,14 +135,14 @@ func cleanPath(p string) (string, error) {
 }
 
 // namesOf returns the published names that have the given CID among their versions.
-func (pf *treeFinder) namesOf(c *call, cid clusterapi.Cid) (found []fileTree, err error) {
-	all, err := pf.sites.List(c.ctx)
+func (f *treeFinder) namesOf(c *call, cid clusterapi.Cid) (found []fileTree, err error) {
+	all, err := f.sites.List(c.ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range all {
 		if slices.ContainsFunc(n.Versions, func(v api.Version) bool { return v.Cid == cid.String() }) {
-			found = append(found, pf.nameTree(c, n))
+			found = append(found, f.nameTree(c, n))
 		}
 	}
 	return found, nil

@@ -28,10 +28,10 @@ const graftTimeout = 20 * time.Second
 // Graft stores a copy of the folder root, with the entry at path (such as /a/b) set to child. If
 // child is cid.Undef, the entry is removed instead. The copy is safe from garbage collection until
 // release is called.
-func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
+func (b nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
 	var changed cid.Cid
-	release, err = s.pinset.Stage(ctx,
+	release, err = b.pinset.Stage(ctx,
 		func(ctx context.Context, _ pins.Write, dag ipld.DAGService) ([]clusterapi.Cid, error) {
 			ctx, cancel := context.WithTimeout(ctx, graftTimeout)
 			defer cancel()

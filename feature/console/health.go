@@ -147,20 +147,20 @@ func newHourCharts(replies link.Replies[metrics.Hour]) hourCharts {
 
 // column returns the index of a metric in a peer's samples, and sets the unit of its chart. It
 // returns -1 if the peer runs a version without this metric.
-func column(h metrics.Hour, f *chart) int {
-	i := slices.IndexFunc(h.Lines, func(l metrics.Line) bool { return l.Name == f.Name })
+func column(h metrics.Hour, c *chart) int {
+	i := slices.IndexFunc(h.Lines, func(l metrics.Line) bool { return l.Name == c.Name })
 	if i >= 0 {
-		f.Unit = h.Lines[i].Unit
+		c.Unit = h.Lines[i].Unit
 	}
 	return i
 }
 
 // format chooses the unit that suits the chart's largest value. It also formats the latest, lowest
 // and highest value of each curve.
-func (f *chart) format() {
+func (c *chart) format() {
 	var largest float64
-	known := make([][]float64, len(f.Lines))
-	for i, l := range f.Lines {
+	known := make([][]float64, len(c.Lines))
+	for i, l := range c.Lines {
 		for _, v := range l.Values {
 			if v != nil {
 				known[i] = append(known[i], *v)
@@ -168,12 +168,12 @@ func (f *chart) format() {
 			}
 		}
 	}
-	f.Unit, f.Scale = fitUnit(f.Unit, largest)
+	c.Unit, c.Scale = fitUnit(c.Unit, largest)
 	for i, values := range known {
 		if len(values) > 0 {
-			l := &f.Lines[i]
-			l.Now = decimal(values[len(values)-1] / f.Scale)
-			l.Min, l.Max = decimal(slices.Min(values)/f.Scale), decimal(slices.Max(values)/f.Scale)
+			l := &c.Lines[i]
+			l.Now = decimal(values[len(values)-1] / c.Scale)
+			l.Min, l.Max = decimal(slices.Min(values)/c.Scale), decimal(slices.Max(values)/c.Scale)
 		}
 	}
 }

@@ -70,39 +70,39 @@ func (pg *historyPages) historyPage(c *call) error {
 	d.Shown = d.Periods[max(0, slices.IndexFunc(d.Periods, func(p period) bool {
 		return p.Path == periodPath(query.Get("period"))
 	}))]
-	s := &historyBuilder{from: d.Shown.from, until: d.Shown.until, now: now, who: c.Who,
+	h := &historyBuilder{from: d.Shown.from, until: d.Shown.until, now: now, who: c.Who,
 		versions: make(map[string]bool), latest: make(map[string]*historyLine),
 		nameless: make(map[string][]*namedPin)}
 	if until, err := strconv.ParseInt(query.Get("until"), 10, 64); err == nil {
-		s.until = time.UnixMicro(until)
+		h.until = time.UnixMicro(until)
 	}
-	d.Live = s.until.IsZero()
+	d.Live = h.until.IsZero()
 	if d.Live {
 		// Include the next minute, because the leader's clock may be ahead of this peer's.
-		s.until = now.Add(time.Minute)
+		h.until = now.Add(time.Minute)
 	}
 	changes, err := pg.sites.History(c.ctx, "", historyChanges)
 	if err != nil {
 		return err
 	}
 	for _, change := range changes {
-		s.versions[change.Cid] = true
+		h.versions[change.Cid] = true
 	}
-	if err := pg.events.EventsBefore(c.ctx, s.until, s.add); err != nil {
+	if err := pg.events.EventsBefore(c.ctx, h.until, h.add); err != nil {
 		return err
 	}
-	s.addChanges(pg.history.changeLines(c, changes))
-	if s.more {
-		query.Set("until", strconv.FormatInt(s.oldest.UnixMicro(), 10))
+	h.addChanges(pg.history.changeLines(c, changes))
+	if h.more {
+		query.Set("until", strconv.FormatInt(h.oldest.UnixMicro(), 10))
 		d.Earlier = historyRoot + "?" + query.Encode()
-		s.from = s.oldest
+		h.from = h.oldest
 	}
 	outages, err := pg.outages(c.ctx)
 	if err != nil {
 		return err
 	}
-	s.addOutages(mergeOutages(outages, c.cluster), c.cluster)
-	d.Days = s.days()
+	h.addOutages(mergeOutages(outages, c.cluster), c.cluster)
+	d.Days = h.days()
 	return c.show("history", "History", d)
 }
 

@@ -53,19 +53,19 @@ type historyBuilder struct {
 }
 
 // add adds a change of the pinset. It returns false when the page is full.
-func (s *historyBuilder) add(e api.Event) bool {
-	if e.At.Before(s.from) {
+func (h *historyBuilder) add(e api.Event) bool {
+	if e.At.Before(h.from) {
 		return false
 	}
 	if e.Name == uploadPin {
-		s.removePin(e)
+		h.removePin(e)
 	}
-	if e.Name == uploadPin || s.versions[e.Cid] {
+	if e.Name == uploadPin || h.versions[e.Cid] {
 		return true
 	}
 	bucket, isObject := bucketNamed(e.Name)
 	if isObject {
-		s.removePin(e)
+		h.removePin(e)
 	}
 	if strings.HasPrefix(bucket, privatePrefix) && isObject { // the history omits private uploads
 		return true
@@ -74,34 +74,34 @@ func (s *historyBuilder) add(e api.Event) bool {
 	if isObject {
 		key += " " + bucket
 	}
-	line := s.latest[key]
+	line := h.latest[key]
 	begins := line == nil || line.from.Sub(e.At) > maxGroupGap
-	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
-	s.more = full && !e.At.Equal(s.oldest)
+	full := h.seen >= historyEvents || begins && len(h.lines) >= historyLines
+	h.more = full && !e.At.Equal(h.oldest)
 	// The history page is full. Events with the same time are never split across pages.
-	if s.more {
+	if h.more {
 		return false
 	}
 	if begins {
-		line = s.newLine(e)
-		s.lines = append(s.lines, line)
-		s.latest[key] = line
+		line = h.newLine(e)
+		h.lines = append(h.lines, line)
+		h.latest[key] = line
 	}
-	s.oldest = e.At
+	h.oldest = e.At
 	line.from = e.At
 	if !isObject {
-		s.addPin(line, e)
+		h.addPin(line, e)
 	}
-	s.seen++
+	h.seen++
 	return true
 }
 
 // newLine starts a history line for an event and for similar earlier ones. A line about objects
 // names only their bucket.
-func (s *historyBuilder) newLine(e api.Event) *historyLine {
+func (h *historyBuilder) newLine(e api.Event) *historyLine {
 	line := &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
 	if e.By != "" { // some events have no known author
-		line.Who = s.who(e.By)
+		line.Who = h.who(e.By)
 	}
 	if bucket, ok := bucketNamed(e.Name); ok {
 		line.Icon = "archive"
@@ -122,12 +122,12 @@ func (s *historyBuilder) newLine(e api.Event) *historyLine {
 
 // addPin adds the pin of an event to a history line. An unpin event omits the pin's name; the name
 // is filled in later, from the older event that created the pin.
-func (s *historyBuilder) addPin(line *historyLine, e api.Event) {
+func (h *historyBuilder) addPin(line *historyLine, e api.Event) {
 	if e.Name != "" {
-		for _, p := range s.nameless[e.Cid] {
+		for _, p := range h.nameless[e.Cid] {
 			p.Name = e.Name
 		}
-		delete(s.nameless, e.Cid)
+		delete(h.nameless, e.Cid)
 	}
 	if line.cids[e.Cid] {
 		return
@@ -142,15 +142,15 @@ func (s *historyBuilder) addPin(line *historyLine, e api.Event) {
 	pin := &namedPin{CID: e.Cid, Path: pinsRoot + "/" + e.Cid, Name: e.Name}
 	line.Pins = append(line.Pins, pin)
 	if e.Name == "" {
-		s.nameless[e.Cid] = append(s.nameless[e.Cid], pin)
+		h.nameless[e.Cid] = append(h.nameless[e.Cid], pin)
 	}
 }
 
 // removePin removes a temporary pin or an object from the history lines that already list it.
 // Events are read newest first, and an unpin event omits the pin's name. Such a pin is therefore
 // only recognized later, at the event that created it.
-func (s *historyBuilder) removePin(e api.Event) {
-	for _, line := range s.lines {
+func (h *historyBuilder) removePin(e api.Event) {
+	for _, line := range h.lines {
 		if !line.cids[e.Cid] {
 			continue
 		}
@@ -165,30 +165,30 @@ func (s *historyBuilder) removePin(e api.Event) {
 }
 
 // addChanges adds the name changes within the page's time span, until the page is full.
-func (s *historyBuilder) addChanges(lines []*historyLine) {
+func (h *historyBuilder) addChanges(lines []*historyLine) {
 	lines = slices.DeleteFunc(lines, func(l *historyLine) bool {
-		return l.to.Before(s.from) || !l.to.Before(s.until) || s.more && l.to.Before(s.oldest)
+		return l.to.Before(h.from) || !l.to.Before(h.until) || h.more && l.to.Before(h.oldest)
 	})
 	if len(lines) > historyLines {
-		s.more = true
-		s.oldest = lines[historyLines-1].to
+		h.more = true
+		h.oldest = lines[historyLines-1].to
 	}
-	s.lines = slices.DeleteFunc(append(s.lines, lines...), func(l *historyLine) bool {
-		return len(l.Pins)+l.More == 0 || s.more && l.to.Before(s.oldest)
+	h.lines = slices.DeleteFunc(append(h.lines, lines...), func(l *historyLine) bool {
+		return len(l.Pins)+l.More == 0 || h.more && l.to.Before(h.oldest)
 	})
 }
 
 // addOutages adds the outages within the page's time span.
-func (s *historyBuilder) addOutages(outages []api.Outage, o api.Overview) {
+func (h *historyBuilder) addOutages(outages []api.Outage, o api.Overview) {
 	for _, outage := range outages {
 		end := outage.To
 		if end.IsZero() {
-			end = s.now
+			end = h.now
 		}
-		if end.Before(s.from) || outage.From.After(s.until) {
+		if end.Before(h.from) || outage.From.After(h.until) {
 			continue
 		}
-		s.lines = append(s.lines, &historyLine{Icon: "warn", Class: "warn", from: outage.From,
+		h.lines = append(h.lines, &historyLine{Icon: "warn", Class: "warn", from: outage.From,
 			to: outage.From, What: outageText(outage, human.Duration(end.Sub(outage.From)), o)})
 	}
 }
@@ -212,15 +212,15 @@ func outageText(outage api.Outage, length string, o api.Overview) string {
 }
 
 // days groups the lines by day, the latest first.
-func (s *historyBuilder) days() (days []historyDay) {
-	slices.SortStableFunc(s.lines, func(a, b *historyLine) int { return b.to.Compare(a.to) })
-	for _, l := range s.lines {
-		from, to := l.from.In(s.now.Location()), l.to.In(s.now.Location())
+func (h *historyBuilder) days() (days []historyDay) {
+	slices.SortStableFunc(h.lines, func(a, b *historyLine) int { return b.to.Compare(a.to) })
+	for _, l := range h.lines {
+		from, to := l.from.In(h.now.Location()), l.to.In(h.now.Location())
 		l.When = to.Format("15:04")
 		if start := from.Format("15:04"); start != l.When {
 			l.When = start + "–" + l.When
 		}
-		title := s.dayOf(to)
+		title := h.dayOf(to)
 		if len(days) == 0 || days[len(days)-1].Title != title {
 			days = append(days, historyDay{Title: title})
 		}
@@ -231,14 +231,14 @@ func (s *historyBuilder) days() (days []historyDay) {
 }
 
 // dayOf returns the heading for a day, such as Today.
-func (s *historyBuilder) dayOf(t time.Time) string {
+func (h *historyBuilder) dayOf(t time.Time) string {
 	switch t.Format(time.DateOnly) {
-	case s.now.Format(time.DateOnly):
+	case h.now.Format(time.DateOnly):
 		return "Today"
-	case s.now.AddDate(0, 0, -1).Format(time.DateOnly):
+	case h.now.AddDate(0, 0, -1).Format(time.DateOnly):
 		return "Yesterday, " + t.Format("2 January")
 	}
-	if t.Year() != s.now.Year() {
+	if t.Year() != h.now.Year() {
 		return t.Format("2 January 2006")
 	}
 	return t.Format("Monday, 2 January")

@@ -82,41 +82,41 @@ type preview struct {
 }
 
 // itemPage shows the file or folder at the path of the request.
-func (pg *treePages) itemPage(c *call, pl fileTree) error {
+func (pg *treePages) itemPage(c *call, t fileTree) error {
 	p, err := c.path("/")
 	if err != nil {
 		return err
 	}
-	e, err := pl.stat(p)
+	e, err := t.stat(p)
 	// The root page of a name opens even without content, so that the user can manage the name.
-	if err != nil && (pl.name == nil || p != "/") {
+	if err != nil && (t.name == nil || p != "/") {
 		return err
 	}
-	at := treeEntry{e, pl, p}
-	d := itemData{row: pg.reader.rows(c, at)[0], Base: pl.Base, Path: p, Breadcrumbs: pl.crumbs(p),
-		CanChange: pl.Base == filesRoot && mayChangeFiles(c), Limits: explainLimits(c, pl, p),
+	at := treeEntry{e, t, p}
+	d := itemData{row: pg.reader.rows(c, at)[0], Base: t.Base, Path: p, Breadcrumbs: t.crumbs(p),
+		CanChange: t.Base == filesRoot && mayChangeFiles(c), Limits: explainLimits(c, t, p),
 		PartlyStored: c.upload != nil && c.upload.started && c.r.URL.Path == filesRoot+"/upload"}
 	d.Preview = pg.reader.previewOf(c, at, d.row, previewTimeout)
-	if pl.name != nil {
-		if err := pg.describeName(c, &d, *pl.name); err != nil {
+	if t.name != nil {
+		if err := pg.describeName(c, &d, *t.name); err != nil {
 			return err
 		}
 	}
 	if d.CanChange && p != "/" {
-		d.Targets = pg.reader.moveTargets(c, pl, p)
+		d.Targets = pg.reader.moveTargets(c, t, p)
 	}
 	return c.show("item", human.Visible(d.Name), d)
 }
 
 // moveTargets returns the ancestor and sibling folders of a path, as suggested targets of a move.
 // It ignores read errors, because the user can also type a target.
-func (cr *contentReader) moveTargets(c *call, pl fileTree, p string) (folders []anchor) {
+func (cr *contentReader) moveTargets(c *call, t fileTree, p string) (folders []anchor) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
 		up = path.Dir(up)
-		folders = append(folders, anchor{Title: pl.nameAt(up), Path: strings.TrimSuffix(up, "/") + "/"})
+		folders = append(folders, anchor{Title: t.nameAt(up), Path: strings.TrimSuffix(up, "/") + "/"})
 	}
-	above, _ := pl.stat(dir)
+	above, _ := t.stat(dir)
 	entries, _ := cr.list(c.ctx, above.Hash)
 	for _, e := range entries[:min(len(entries), entriesShown)] {
 		if to := path.Join(dir, e.Name); e.isFolder() && to != p {

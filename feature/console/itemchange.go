@@ -11,11 +11,11 @@ import (
 )
 
 // redirectAfterChange redirects to the page of a path in a file tree, after a change there.
-func redirectAfterChange(c *call, pl fileTree, p string) error {
-	if pl.name != nil {
-		return redirectToName(c, pl.page(p))
+func redirectAfterChange(c *call, t fileTree, p string) error {
+	if t.name != nil {
+		return redirectToName(c, t.page(p))
 	}
-	return c.seeOther(pl.page(p))
+	return c.seeOther(t.page(p))
 }
 
 // redirectToName redirects to a page of a name, which then offers to undo the latest change.
@@ -26,51 +26,51 @@ func redirectToName(c *call, page string) error { return c.redirectDone(withOmit
 type itemChange func(c *call, pl fileTree, p string) (next string, err error)
 
 // changeItem returns a handler that applies a change to the file tree and path of the request.
-func (pf *treeFinder) changeItem(do itemChange) handler {
-	return pf.withTree(func(c *call, pl fileTree) error {
+func (f *treeFinder) changeItem(do itemChange) handler {
+	return f.withTree(func(c *call, t fileTree) error {
 		p, err := c.path("")
 		if err != nil {
 			return err
 		}
 		// Describe the change for the audit log. For a published name, package sites does that.
-		if pl.name == nil {
+		if t.name == nil {
 			consensus.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
 				path.Join(p, c.form.Get("name")))
 		}
-		next, err := do(c, pl, p)
+		next, err := do(c, t, p)
 		if err != nil {
 			return err
 		}
-		return redirectAfterChange(c, pl, next)
+		return redirectAfterChange(c, t, next)
 	})
 }
 
 // makeFolder creates a folder in the folder p.
-func makeFolder(c *call, pl fileTree, p string) (next string, err error) {
+func makeFolder(c *call, t fileTree, p string) (next string, err error) {
 	name := c.form.Get("name")
 	if err := checkName(name); err != nil {
 		return "", err
 	}
-	if err := pl.checkFree(path.Join(p, name)); err != nil {
+	if err := t.checkFree(path.Join(p, name)); err != nil {
 		return "", err
 	}
-	return p, pl.mkdir(path.Join(p, name))
+	return p, t.mkdir(path.Join(p, name))
 }
 
 // moveItem renames or moves a file or folder. It never overwrites another one.
-func moveItem(c *call, pl fileTree, p string) (next string, err error) {
+func moveItem(c *call, t fileTree, p string) (next string, err error) {
 	to, err := moveTarget(p, c.form.Get("to"))
 	if err != nil {
 		return "", err
 	}
-	if err := pl.checkFree(to); err != nil {
+	if err := t.checkFree(to); err != nil {
 		return "", err
 	}
-	moved, err := pl.stat(p)
+	moved, err := t.stat(p)
 	if err != nil {
 		return "", err
 	}
-	return to, pl.move(p, to, moved)
+	return to, t.move(p, to, moved)
 }
 
 // moveTarget returns the new path of a moved file or folder. The user's input is a new name, or a
@@ -106,22 +106,22 @@ func errRoot() error { return badRequest("the root folder cannot be moved, repla
 
 // removeItem removes a file or a folder. In `ipfs files`, removing a folder needs the form field
 // "folder".
-func removeItem(c *call, pl fileTree, p string) (next string, err error) {
+func removeItem(c *call, t fileTree, p string) (next string, err error) {
 	if p == "/" {
 		return "", errRoot()
 	}
-	if err := checkUnchanged(c, pl, p); err != nil {
+	if err := checkUnchanged(c, t, p); err != nil {
 		return "", err
 	}
-	return path.Dir(p), pl.remove(p, c.form.Get("folder") != "")
+	return path.Dir(p), t.remove(p, c.form.Get("folder") != "")
 }
 
 // checkUnchanged returns an error if a path does not exist, or no longer has the content that the
 // form was rendered with.
-func checkUnchanged(c *call, pl fileTree, p string) error {
-	now, err := pl.stat(p)
+func checkUnchanged(c *call, t fileTree, p string) error {
+	now, err := t.stat(p)
 	if seen := c.form.Get("seen"); err == nil && seen != "" && seen != now.Hash {
-		return errStaleForm(pl.nameAt(p))
+		return errStaleForm(t.nameAt(p))
 	}
 	return err
 }
@@ -132,43 +132,43 @@ func errStaleForm(what string) error {
 }
 
 // uploadInto adds an upload to the folder p. Entries appear only when they are complete.
-func uploadInto(c *call, pl fileTree, p string) (next string, err error) {
+func uploadInto(c *call, t fileTree, p string) (next string, err error) {
 	c.upload.intoFolder = true
 	c.upload.rename = func(name string) (string, error) {
-		return storedNameFor(c, name, pl.lookupIn(p))
+		return storedNameFor(c, name, t.lookupIn(p))
 	}
 	if !userAgreesToReplace(c) {
-		c.upload.onTopLevel = func(name string) error { return pl.checkFree(path.Join(p, name)) }
-	} else if folder, err := pl.stat(p); err != nil || !folder.isFolder() {
-		return "", cmp.Or(err, badRequest("%s is not a folder", pl.nameAt(p)))
+		c.upload.onTopLevel = func(name string) error { return t.checkFree(path.Join(p, name)) }
+	} else if folder, err := t.stat(p); err != nil || !folder.isFolder() {
+		return "", cmp.Or(err, badRequest("%s is not a folder", t.nameAt(p)))
 	}
-	return p, uploadTo(c, pl, p, pl.addInto)
+	return p, uploadTo(c, t, p, t.addInto)
 }
 
 // replaceItem replaces a file or folder with an upload.
-func replaceItem(c *call, pl fileTree, p string) (next string, err error) {
-	old, err := pl.stat(p)
+func replaceItem(c *call, t fileTree, p string) (next string, err error) {
+	old, err := t.stat(p)
 	if err != nil {
 		return "", err
 	}
 	if old.isFolder() && isOneFile(c) {
 		return "", badRequest("%q is a folder; choose a folder to replace it, or add the file to it",
-			pl.nameAt(p))
+			t.nameAt(p))
 	}
-	return p, uploadTo(c, pl, p, pl.replace)
+	return p, uploadTo(c, t, p, t.replace)
 }
 
 // uploadTo calls the callback store for an upload to the path p, and describes the upload for the
 // audit log. It fails first if p is missing, or has changed since the form was rendered.
-func uploadTo(c *call, pl fileTree, p string, store func(p string) error) error {
-	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
-	if pl.name != nil {
+func uploadTo(c *call, t fileTree, p string, store func(p string) error) error {
+	consensus.Describe(c.ctx, "uploaded to %s", path.Join(t.Title, p))
+	if t.name != nil {
 		if err := c.upload.excludeHiddenFiles(); err != nil {
 			return err
 		}
 	}
 	if p != "/" {
-		if err := checkUnchanged(c, pl, p); err != nil {
+		if err := checkUnchanged(c, t, p); err != nil {
 			return err
 		}
 	}

@@ -124,34 +124,34 @@ func (pg *treePages) describeName(c *call, d *itemData, n api.Name) error {
 }
 
 // domainsPage shows the checks of a name's custom domains. The page of the name embeds it.
-func (pg *treePages) domainsPage(c *call, pl fileTree) error {
-	checks, err := pg.sites.Domains(c.ctx, pl.name.IPNS)
+func (pg *treePages) domainsPage(c *call, t fileTree) error {
+	checks, err := pg.sites.Domains(c.ctx, t.name.IPNS)
 	if err != nil {
 		return err
 	}
-	return c.show("domains", "Domains of "+pl.Title, map[string]any{
-		"Base": pl.Base, "Checks": checks, "CanManage": mayManage(c, pl.name.Account)})
+	return c.show("domains", "Domains of "+t.Title, map[string]any{
+		"Base": t.Base, "Checks": checks, "CanManage": mayManage(c, t.name.Account)})
 }
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
-func (pg *treePages) changeName(c *call, pl fileTree) error {
+func (pg *treePages) changeName(c *call, t fileTree) error {
 	do := c.form.Get("do")
 	value := c.field("value")
-	req, err := nameRequest(*pl.name, do, value, c.form)
+	req, err := nameRequest(*t.name, do, value, c.form)
 	if err == nil && do == "undo" {
-		err = pg.checkLatest(c, pl, value)
+		err = pg.checkLatest(c, t, value)
 	}
 	change := func(label string) error {
 		req.Label = label
-		_, err := pg.sites.Change(c.ctx, pl.name.IPNS, req)
+		_, err := pg.sites.Change(c.ctx, t.name.IPNS, req)
 		return err
 	}
 	switch {
 	case err != nil:
-	case do == "return" && pl.name.Gone != nil:
+	case do == "return" && t.name.Gone != nil:
 		err = errTakenDown()
 	case do == "delete":
-		if err = pg.sites.Remove(c.ctx, pl.name.IPNS); err == nil {
+		if err = pg.sites.Remove(c.ctx, t.name.IPNS); err == nil {
 			return c.redirectDone(pinsRoot, "deleted")
 		}
 	case do == "rename":
@@ -162,17 +162,17 @@ func (pg *treePages) changeName(c *call, pl fileTree) error {
 	if err != nil {
 		return err
 	}
-	return redirectAfterChange(c, pl, "/")
+	return redirectAfterChange(c, t, "/")
 }
 
 // checkLatest refuses an undo, given as a JSON request, unless it reverts the name's most recent
 // change.
-func (pg *treePages) checkLatest(c *call, pl fileTree, undo string) error {
-	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
+func (pg *treePages) checkLatest(c *call, t fileTree, undo string) error {
+	changes, err := pg.sites.History(c.ctx, t.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
 		// Report the outdated undo only if the user may change the name; others are refused later.
-		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) {
-		return errStaleForm(pl.Title)
+		(mayManage(c, t.name.Account) || mayEdit(c, *t.name)) {
+		return errStaleForm(t.Title)
 	}
 	return err
 }

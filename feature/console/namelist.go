@@ -53,9 +53,9 @@ func (pg *listPages) addNames(c *call, d *pinsData, all []api.Name) {
 
 // rootsOfNames returns the root entry of each name's current version. An entry's CID is empty if
 // the version points to a path rather than a CID.
-func (pf *treeFinder) rootsOfNames(c *call, names []api.Name) (tops []treeEntry) {
+func (f *treeFinder) rootsOfNames(c *call, names []api.Name) (tops []treeEntry) {
 	for _, n := range names {
-		top := treeEntry{tree: pf.nameTree(c, n), path: "/"}
+		top := treeEntry{tree: f.nameTree(c, n), path: "/"}
 		if v := n.Current(); v.Path == "" {
 			top.Name = v.File
 			top.Hash = v.Cid

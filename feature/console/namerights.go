@@ -50,10 +50,10 @@ func (nh nameHistory) mayUndo(c *call, did api.NameChange) bool {
 
 // explainLimits returns a text that says why the user cannot make some changes at a path, and whom
 // to ask. It is empty if the user may make all changes.
-func explainLimits(c *call, pl fileTree, p string) string {
-	n := pl.name
+func explainLimits(c *call, t fileTree, p string) string {
+	n := t.name
 	switch {
-	case n == nil && pl.Base != filesRoot:
+	case n == nil && t.Base != filesRoot:
 		return "The files in a pin cannot be changed. A published folder can."
 	case n == nil && mayChangeFiles(c), n != nil && mayManage(c, n.Account):
 		return ""

@@ -64,20 +64,20 @@ func keyOf(index pinset.Query, p clusterapi.Pin) string {
 
 // endOfRun returns the cursor at which a scan continues after the run of objects that contains p.
 // ok is false if p is in no run.
-func (t objectScanResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor string, ok bool) {
-	if len(t.runs) == 0 {
+func (o objectScanResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor string, ok bool) {
+	if len(o.runs) == 0 {
 		return "", false
 	}
 	key := keyOf(q, p)
-	i, _ := slices.BinarySearchFunc(t.runs, key, func(r objectRun, key string) int {
+	i, _ := slices.BinarySearchFunc(o.runs, key, func(r objectRun, key string) int {
 		return cmp.Compare(key, r.low)
 	})
-	if i == len(t.runs) || key > t.runs[i].high {
+	if i == len(o.runs) || key > o.runs[i].high {
 		return "", false
 	}
-	end := t.runs[i].high
+	end := o.runs[i].high
 	if q.Backward {
-		end = t.runs[i].low
+		end = o.runs[i].low
 	}
 	return base64.RawURLEncoding.EncodeToString([]byte(end)), true
 }

@@ -32,29 +32,29 @@ func rotate(file []byte, decoded image.Image) image.Image {
 }
 
 // Bounds implements image.Image.
-func (t rotatedImage) Bounds() image.Rectangle {
-	size := t.Image.Bounds().Size()
-	if t.orientation >= 5 { // orientations 5 to 8 swap the width and the height
+func (r rotatedImage) Bounds() image.Rectangle {
+	size := r.Image.Bounds().Size()
+	if r.orientation >= 5 { // orientations 5 to 8 swap the width and the height
 		size.X, size.Y = size.Y, size.X
 	}
 	return image.Rectangle{Max: size}
 }
 
 // At implements image.Image.
-func (t rotatedImage) At(x, y int) color.Color {
-	from := t.Image.Bounds()
-	if t.orientation >= 5 {
+func (r rotatedImage) At(x, y int) color.Color {
+	from := r.Image.Bounds()
+	if r.orientation >= 5 {
 		x, y = y, x
 	}
-	switch t.orientation {
+	switch r.orientation {
 	case 2, 3, 7, 8:
 		x = from.Dx() - 1 - x
 	}
-	switch t.orientation {
+	switch r.orientation {
 	case 3, 4, 6, 7:
 		y = from.Dy() - 1 - y
 	}
-	return t.Image.At(from.Min.X+x, from.Min.Y+y)
+	return r.Image.At(from.Min.X+x, from.Min.Y+y)
 }
 
 // orientationOf returns the Exif orientation of a photo, or 0 if it has none.

@@ -112,33 +112,33 @@ func promptReplace(c *call, names []string, look stateLookup, effect string) err
 	if len(found) == 0 {
 		return allowUpload(c)
 	}
-	q := prompt{Title: "“" + human.Visible(found[0]) + "” already exists", Text: effect,
+	p := prompt{Title: "“" + human.Visible(found[0]) + "” already exists", Text: effect,
 		Fields:  url.Values{shownField: marks},
 		Answers: []promptButton{{replaceExisting, "Replace", true}, {keepExisting, "Keep both", false}}}
 	if len(found) > 1 {
-		q.Title = fmt.Sprintf("“%s” and %s already exist", human.Visible(found[0]),
+		p.Title = fmt.Sprintf("“%s” and %s already exist", human.Visible(found[0]),
 			human.Plural(len(found)-1, "other"))
 	}
-	return c.show("question", "Replace?", &q)
+	return c.show("question", "Replace?", &p)
 }
 
 // promptReplaceEntries asks whether an upload should replace entries of a folder.
-func promptReplaceEntries(c *call, pl fileTree) error {
+func promptReplaceEntries(c *call, t fileTree) error {
 	p, err := c.path("")
 	if err != nil {
 		return err
 	}
 	effect := "Replacing removes the old file, or the whole old folder. It cannot be undone."
-	if pl.name != nil {
+	if t.name != nil {
 		effect = "Replacing publishes a new version. The earlier version keeps the old content."
 	}
-	return promptReplace(c, c.r.URL.Query()["name"], pl.lookupIn(p), effect)
+	return promptReplace(c, c.r.URL.Query()["name"], t.lookupIn(p), effect)
 }
 
 // lookupIn returns the function that looks up the entries of a folder.
-func (pl fileTree) lookupIn(folder string) stateLookup {
+func (t fileTree) lookupIn(folder string) stateLookup {
 	return func(name string) (string, error) {
-		e, err := pl.stat(path.Join(folder, name))
+		e, err := t.stat(path.Join(folder, name))
 		if err != nil && fault.Status(err) == http.StatusNotFound {
 			return "", nil
 		}

@@ -22,12 +22,12 @@ type fakePending struct {
 }
 
 // UnfinishedPins implements pendingSource.
-func (l fakePending) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid,
+func (p fakePending) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid,
 	backward bool, limit int) (cids []clusterapi.Cid, scanning bool) {
 	if filter != clusterapi.TrackerStatusPinError {
-		return nil, l.scanning
+		return nil, p.scanning
 	}
-	sorted := slices.Clone(l.cids)
+	sorted := slices.Clone(p.cids)
 	if backward {
 		slices.Reverse(sorted)
 	}
@@ -43,7 +43,7 @@ func (l fakePending) UnfinishedPins(filter clusterapi.TrackerStatus, from cluste
 			cids = append(cids, c)
 		}
 	}
-	return cids, l.scanning
+	return cids, p.scanning
 }
 
 // some returns the CIDs of a range of numbers, in order.

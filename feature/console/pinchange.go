@@ -34,13 +34,13 @@ type pinChange struct {
 // submitted, and otherwise the pin's current options.
 func changeOf(pin clusterapi.Pin, form url.Values) pinChange {
 	if !form.Has("revision") {
-		f := pinChange{Name: pin.Name, Labels: pin.Metadata,
+		c := pinChange{Name: pin.Name, Labels: pin.Metadata,
 			Copies:    formatCopies(pin.ReplicationFactorMin, pin.ReplicationFactorMax),
 			Preferred: clusterapi.PeersToStrings(pin.UserAllocations)}
 		if !pin.ExpireAt.IsZero() {
-			f.Expires = pin.ExpireAt.UTC().Format(formTime)
+			c.Expires = pin.ExpireAt.UTC().Format(formTime)
 		}
-		return f
+		return c
 	}
 	field := func(name string) string { return strings.TrimSpace(form.Get(name)) }
 	f := pinChange{Name: form.Get("name"), Expires: field("expires"), Copies: field("copies"),
@@ -65,14 +65,14 @@ func changeOf(pin clusterapi.Pin, form url.Values) pinChange {
 }
 
 // apply returns a pin's options, updated with the values of the form.
-func (f pinChange) apply(o clusterapi.PinOptions, now time.Time) (clusterapi.PinOptions, error) {
-	low, high, err := parseCopies(f.Copies)
+func (c pinChange) apply(o clusterapi.PinOptions, now time.Time) (clusterapi.PinOptions, error) {
+	low, high, err := parseCopies(c.Copies)
 	if err != nil {
 		return o, err
 	}
-	q := url.Values{"name": {f.Name}, "user-allocations": {strings.Join(f.Preferred, ",")},
-		"expire-at": {f.Expires}}
-	for key, value := range f.Labels {
+	q := url.Values{"name": {c.Name}, "user-allocations": {strings.Join(c.Preferred, ",")},
+		"expire-at": {c.Expires}}
+	for key, value := range c.Labels {
 		q.Set("meta-"+key, value)
 	}
 	wanted, err := rest.ParsePinOptions(q, now)

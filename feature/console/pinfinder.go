@@ -39,19 +39,19 @@ type unfinishedPins struct {
 }
 
 // ScanPins implements pins.Scanner.
-func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
+func (p unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 	f func(clusterapi.Pin) error) (next string, err error) {
 	from, err := clusterapi.DecodeCid(q.After)
 	if err != nil && q.After != "" {
 		return "", badRequest("%q is not a position in the list", q.After)
 	}
-	list, err := s.unfinished(ctx,
-		PendingQuery{Filter: s.filter, From: from, Backward: q.Backward, Limit: q.Limit})
+	list, err := p.unfinished(ctx,
+		PendingQuery{Filter: p.filter, From: from, Backward: q.Backward, Limit: q.Limit})
 	if err != nil {
 		return "", err
 	}
 	for _, c := range list.Cids {
-		pin, _, err := s.pins.PinRevision(ctx, c)
+		pin, _, err := p.pins.PinRevision(ctx, c)
 		if err == nil {
 			err = f(pin)
 		}
@@ -65,12 +65,12 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 	if list.More {
 		next = list.Cids[len(list.Cids)-1].String()
 	}
-	*s.notes = nil
+	*p.notes = nil
 	for _, name := range list.Unreachable {
-		*s.notes = append(*s.notes, name+" does not answer, so its unfinished pins are missing here.")
+		*p.notes = append(*p.notes, name+" does not answer, so its unfinished pins are missing here.")
 	}
 	if list.Scanning {
-		*s.notes = append(*s.notes, "Some peers are still checking their pins, so this list may grow.")
+		*p.notes = append(*p.notes, "Some peers are still checking their pins, so this list may grow.")
 	}
 	return next, nil
 }

@@ -28,7 +28,7 @@ type promptButton struct {
 }
 
 // Error implements error.
-func (q *prompt) Error() string { return q.Title }
+func (p *prompt) Error() string { return p.Title }
 
 // HTTPStatus returns 409, which tells the client that the action has not been applied yet.
-func (q *prompt) HTTPStatus() int { return http.StatusConflict }
+func (p *prompt) HTTPStatus() int { return http.StatusConflict }

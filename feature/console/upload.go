@@ -257,8 +257,8 @@ func copyFile(form *multipart.Writer, name string, file *multipart.Part) error {
 type uploadReader struct{ io.Reader }
 
 // Read implements io.Reader.
-func (i uploadReader) Read(p []byte) (int, error) {
-	n, err := i.Reader.Read(p)
+func (r uploadReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = badUpload(err)
 	}

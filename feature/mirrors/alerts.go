@@ -20,28 +20,28 @@ const crowdedShares = 4
 func (c pieceCount) cost() uint64 { return max(c.Bytes, uint64(c.Pieces)*minCost) }
 
 // isCrowded reports whether dropped pieces keep much of the current content out.
-func (r *mirror) isCrowded() bool {
-	t := r.Totals
-	possible := min(r.Max, t.Held.cost()+t.Missing.cost())
-	return !r.Removing && t.Missing.Pieces > 0 &&
-		remainder(r.Max, t.Expiring) < possible-possible/crowdedShares
+func (m *mirror) isCrowded() bool {
+	t := m.Totals
+	possible := min(m.Max, t.Held.cost()+t.Missing.cost())
+	return !m.Removing && t.Missing.Pieces > 0 &&
+		remainder(m.Max, t.Expiring) < possible-possible/crowdedShares
 }
 
 // allNotes adds the notes about the mirror's room to those about its source.
-func (r *mirror) allNotes() string {
-	notes := r.Notes
+func (m *mirror) allNotes() string {
+	notes := m.Notes
 	switch {
-	case r.isCrowded():
+	case m.isCrowded():
 		notes += fmt.Sprintf("\n%s that the source has dropped keep current content out; lower "+
 			"--keep-for or raise --max with \"underlay mirrors set %s\"",
-			human.Size(r.Totals.Dropped.Bytes), r.Name)
-	case r.Totals.Waiting > 0:
+			human.Size(m.Totals.Dropped.Bytes), m.Name)
+	case m.Totals.Waiting > 0:
 		notes += "\nsome changed pieces stay at their old versions until there is room and a holder " +
 			"replies; a full mirror makes some room each day, and a higher --max at once"
 	}
-	if r.EarlierRoot != "" && (!r.Refreshing || r.Problem != "") {
+	if m.EarlierRoot != "" && (!m.Refreshing || m.Problem != "") {
 		notes += "\nthe current version does not lead to all held content; open the earlier root " +
-			"/ipfs/" + r.EarlierRoot
+			"/ipfs/" + m.EarlierRoot
 	}
 	return strings.TrimSpace(notes)
 }

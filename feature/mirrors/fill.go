@@ -196,7 +196,7 @@ func (f *filler) saveProgress(ctx context.Context, b *batch) error {
 func (f *filler) saveTotals(ctx context.Context, t totals) error {
 	problem := problemOf(cmp.Or(f.failed.err(), listHoles(f.holes(holeRetries, holeRetries)).err()))
 	f.savedAt = time.Now()
-	return f.update(ctx, f.record, func(r *mirror) {
-		r.Totals, r.Problem = t, cmp.Or(problem, r.Problem)
+	return f.update(ctx, f.record, func(m *mirror) {
+		m.Totals, m.Problem = t, cmp.Or(problem, m.Problem)
 	})
 }

@@ -93,14 +93,14 @@ func (l holeList) err() error {
 }
 
 // noteHole leaves a block out until a retry gets it.
-func (f *refresh) noteHole(late lateBlock) {
-	f.skipped[late.Cid] = errHole
+func (rf *refresh) noteHole(late lateBlock) {
+	rf.skipped[late.Cid] = errHole
 	if late.Stalled {
-		f.retries[late.Cid] = holeRetries
+		rf.retries[late.Cid] = holeRetries
 	}
 }
 
-func (f *refresh) isHole(c cid.Cid) bool { return errors.Is(f.skipped[c], errHole) }
+func (rf *refresh) isHole(c cid.Cid) bool { return errors.Is(rf.skipped[c], errHole) }
 
 // holes returns the distinct holes that the mirror needs, and that have had so many retries.
 func (p *plan) holes(leastRetries, mostRetries int) []*piece {
@@ -158,11 +158,11 @@ func (f *filler) nextRetries() ([]*piece, time.Duration) {
 
 // searchAgain returns those late blocks that arrive now. Each search has its own session, because a
 // session of bitswap drops a peer that lacks many blocks in a row.
-func (f *refresh) searchAgain(ctx context.Context, late []*piece,
+func (rf *refresh) searchAgain(ctx context.Context, late []*piece,
 	wait time.Duration) map[cid.Cid]bool {
-	group := f.newSearchGroup(patience{Least: wait, First: max(wait, lateFactor*f.longestGap)})
-	alone := f.reader
-	alone.NodeGetter = f.peer.Node().DAG
+	group := rf.newSearchGroup(patience{Least: wait, First: max(wait, lateFactor*rf.longestGap)})
+	alone := rf.reader
+	alone.NodeGetter = rf.peer.Node().DAG
 	arrived := make(map[cid.Cid]bool)
 	for i, err := range syncs.Parallel(late, func(p *piece) error {
 		_, err := alone.below(p.Root).getWith(ctx, p.Cid, group.downloader(func(lateBlock) {}))
@@ -171,19 +171,19 @@ func (f *refresh) searchAgain(ctx context.Context, late []*piece,
 		// The fetch of the piece reports any other error.
 		if c := late[i].Cid; !errors.As(err, new(*ipfs.MissingError)) && ctx.Err() == nil {
 			arrived[c] = true
-			if f.isHole(c) {
-				delete(f.skipped, c)
+			if rf.isHole(c) {
+				delete(rf.skipped, c)
 			}
 		}
 	}
-	f.noteRetry(group.pace())
+	rf.noteRetry(group.pace())
 	return arrived
 }
 
 // checkIncomplete handles the pieces of a batch that had late blocks below their roots. Opening a
 // piece costs many claims, so the blocks first get a share of the batch's time. A piece is opened
 // if that search fails for all its blocks, and is otherwise fetched again.
-func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results []pieceResult,
+func (rf *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results []pieceResult,
 	took time.Duration) {
 	var late []*piece
 	inDoubt := make(map[*piece][]cid.Cid) // their late blocks
@@ -199,7 +199,7 @@ func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results 
 			}
 		}
 	}
-	mayExist := f.sampleLate(ctx, late, max(quickRetry, took/sampleShares))
+	mayExist := rf.sampleLate(ctx, late, max(quickRetry, took/sampleShares))
 	for i, r := range results {
 		switch p := pieces[i]; {
 		case r.Outcome != incomplete:
@@ -208,7 +208,7 @@ func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results 
 		default:
 			p.mustOpen, p.StoredOnly = true, true
 			for _, b := range r.Late {
-				f.noteHole(b)
+				rf.noteHole(b)
 			}
 		}
 	}
@@ -216,15 +216,15 @@ func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results 
 
 // sampleLate searches for the first late blocks again, and returns the arrived ones. If any block
 // arrives, the blocks beyond the sample count as arrived too.
-func (f *refresh) sampleLate(ctx context.Context, late []*piece,
+func (rf *refresh) sampleLate(ctx context.Context, late []*piece,
 	wait time.Duration) map[cid.Cid]bool {
 	if len(late) == 0 {
 		return nil
 	}
 	sample := min(len(late), retryWorkers)
-	arrived := f.searchAgain(ctx, late[:sample], wait)
+	arrived := rf.searchAgain(ctx, late[:sample], wait)
 	if len(arrived) > 0 {
-		f.setLeastPatience(2 * f.patience.Least)
+		rf.setLeastPatience(2 * rf.patience.Least)
 		for _, p := range late[sample:] {
 			arrived[p.Cid] = true
 		}

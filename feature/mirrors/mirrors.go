@@ -136,23 +136,23 @@ func (m *Mirrors) Change(ctx context.Context, name string, q api.MirrorRequest,
 	return r.describe(), err
 }
 
-func (r *mirror) change(q api.MirrorRequest, anyAddress bool) error {
-	before := r.settings
-	switch err := r.apply(q); {
+func (m *mirror) change(q api.MirrorRequest, anyAddress bool) error {
+	before := m.settings
+	switch err := m.apply(q); {
 	case err != nil:
 		return err
-	case r.Removing:
+	case m.Removing:
 		return fault.Errorf(http.StatusConflict, "the mirror %s is being removed; try again later",
 			before.Name)
-	case r.Name != before.Name || r.Piece != before.Piece:
+	case m.Name != before.Name || m.Piece != before.Piece:
 		return fault.Errorf(http.StatusBadRequest, "the name and the piece size of the mirror %s "+
 			"cannot be changed; start a second mirror, and then remove this one", before.Name)
 	}
 	if q.Source != "" {
-		r.AnyAddress, r.Sequences = anyAddress, nil
+		m.AnyAddress, m.Sequences = anyAddress, nil
 	}
-	r.NewPart = r.NewPart || r.Part != before.Part
-	r.restart()
+	m.NewPart = m.NewPart || m.Part != before.Part
+	m.restart()
 	return nil
 }
 
@@ -241,8 +241,8 @@ func (m *Mirrors) find(ctx context.Context, do consensus.Permission,
 		"there is no mirror named %.70q; \"underlay mirrors ls\" lists the names", name)
 }
 
-func (r *mirror) allows(ctx context.Context, do consensus.Permission) bool {
-	return consensus.OwnerOf(ctx).May(do, consensus.KindClaim, r.Account)
+func (m *mirror) allows(ctx context.Context, do consensus.Permission) bool {
+	return consensus.OwnerOf(ctx).May(do, consensus.KindClaim, m.Account)
 }
 
 // List returns the mirrors that the owner of ctx may see, sorted by name.

@@ -182,26 +182,26 @@ func (m *Mirrors) initialPatience(r *mirror) patience {
 
 // notePace adapts the wait for a first block. Silence beyond the known holes means an outage or a
 // slow line, and a quick pass over all pieces would be in vain.
-func (f *refresh) notePace(p pace) {
+func (rf *refresh) notePace(p pace) {
 	switch {
 	case p.Longest > 0:
-		f.longestGap = p.Gap
-		f.patience.First = max(searchPatience, lateFactor*p.Longest)
-	case p.Missed && len(f.skipped) >= f.record.Holes.Count:
-		f.patience.First = min(4*f.patience.First, f.bounds.stallTime)
+		rf.longestGap = p.Gap
+		rf.patience.First = max(searchPatience, lateFactor*p.Longest)
+	case p.Missed && len(rf.skipped) >= rf.record.Holes.Count:
+		rf.patience.First = min(4*rf.patience.First, rf.bounds.stallTime)
 	}
 }
 
 // noteRetry makes later searches more patient if a late block has arrived after all, and less
 // patient if none has.
-func (f *refresh) noteRetry(p pace) {
+func (rf *refresh) noteRetry(p pace) {
 	if p.Longest > 0 {
-		f.setLeastPatience(max(f.patience.Least, lateFactor*p.Gap))
+		rf.setLeastPatience(max(rf.patience.Least, lateFactor*p.Gap))
 	} else {
-		f.setLeastPatience(f.patience.Least / 2)
+		rf.setLeastPatience(rf.patience.Least / 2)
 	}
 }
 
-func (f *refresh) setLeastPatience(d time.Duration) {
-	f.patience.Least = min(max(d, minPatience), f.bounds.stallTime)
+func (rf *refresh) setLeastPatience(d time.Duration) {
+	rf.patience.Least = min(max(d, minPatience), rf.bounds.stallTime)
 }

@@ -54,12 +54,12 @@ type plan struct {
 }
 
 // newPlan reads the mirror's claims. None is listed until place finds it.
-func (f *refresh) newPlan(ctx context.Context) (*plan, error) {
-	claims, err := f.readClaims(ctx, f.record)
+func (rf *refresh) newPlan(ctx context.Context) (*plan, error) {
+	claims, err := rf.readClaims(ctx, rf.record)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{refresh: f, claims: make(map[cid.Cid]*claim, len(claims)),
+	p := &plan{refresh: rf, claims: make(map[cid.Cid]*claim, len(claims)),
 		opened: make(map[cid.Cid]bool), denied: make(map[cid.Cid]bool)}
 	for _, c := range claims {
 		p.add(c)

@@ -97,42 +97,42 @@ type fence struct {
 var errSuperseded = errors.New("the mirror was changed meanwhile")
 
 // restart ends the running refresh, and makes a new one due.
-func (r *mirror) restart() {
-	r.fence = fence{Generation: rand.Text()}
-	r.Due, r.Refreshing, r.Failures, r.Version = time.Time{}, true, 0, ""
+func (m *mirror) restart() {
+	m.fence = fence{Generation: rand.Text()}
+	m.Due, m.Refreshing, m.Failures, m.Version = time.Time{}, true, 0, ""
 }
 
 // setRoot keeps the former root until a refresh finds that no content depends on it.
-func (r *mirror) setRoot(root string) {
-	r.Root, r.EarlierRoot = root, cmp.Or(r.EarlierRoot, r.Root)
-	if r.EarlierRoot == root {
-		r.EarlierRoot = ""
+func (m *mirror) setRoot(root string) {
+	m.Root, m.EarlierRoot = root, cmp.Or(m.EarlierRoot, m.Root)
+	if m.EarlierRoot == root {
+		m.EarlierRoot = ""
 	}
 }
 
-func (r *mirror) state() string {
+func (m *mirror) state() string {
 	switch {
-	case r.Removing:
+	case m.Removing:
 		return api.MirrorRemoving
-	case r.Refreshing:
+	case m.Refreshing:
 		return api.MirrorRefreshing
-	case r.Problem != "":
+	case m.Problem != "":
 		return api.MirrorFailing
-	case r.Totals.Missing.Pieces > 0:
+	case m.Totals.Missing.Pieces > 0:
 		return api.MirrorFull
 	}
 	return api.MirrorComplete
 }
 
-func (r *mirror) describe() api.Mirror {
-	source, t := r.Source, r.Totals
+func (m *mirror) describe() api.Mirror {
+	source, t := m.Source, m.Totals
 	if isURL(source) {
 		source = weburl.URL(source).Bare()
 	}
-	return api.Mirror{Name: r.Name, Account: r.Account, Source: source, Max: r.Max, Part: r.Part,
-		KeepFor: r.KeepFor, Every: r.Every, Piece: r.Piece, Created: r.Created, State: r.state(),
-		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, Notes: r.allNotes(),
-		Holes: r.Holes.describe(), MirrorTotals: api.MirrorTotals{
+	return api.Mirror{Name: m.Name, Account: m.Account, Source: source, Max: m.Max, Part: m.Part,
+		KeepFor: m.KeepFor, Every: m.Every, Piece: m.Piece, Created: m.Created, State: m.state(),
+		Problem: m.Problem, Refreshed: m.Refreshed, Root: m.Root, Notes: m.allNotes(),
+		Holes: m.Holes.describe(), MirrorTotals: api.MirrorTotals{
 			Held: api.PieceCount(t.Held), Missing: api.PieceCount(t.Missing), Fetching: t.Fetching,
 			Dropped: api.PieceCount(t.Dropped), Denied: t.Denied}}
 }

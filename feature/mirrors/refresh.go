@@ -67,15 +67,15 @@ type refresh struct {
 
 // newRefresh leaves the known holes for the end, unless they are denied by now.
 func (m *Mirrors) newRefresh(ctx context.Context, r *mirror) *refresh {
-	f := &refresh{Mirrors: m, record: r, reader: m.newReader(ctx), counted: r.Totals,
+	rf := &refresh{Mirrors: m, record: r, reader: m.newReader(ctx), counted: r.Totals,
 		holeList: r.Holes, patience: m.initialPatience(r), retries: make(map[cid.Cid]int),
 		skipped: make(map[cid.Cid]error), sequences: make(map[string]uint64)}
 	for _, c := range r.Holes.Blocks {
 		if !m.o.DeniesBlock(c) {
-			f.noteHole(lateBlock{Cid: c})
+			rf.noteHole(lateBlock{Cid: c})
 		}
 	}
-	return f
+	return rf
 }
 
 // refresh makes a mirror follow its source, and records the result. It returns an error only if it
@@ -107,21 +107,21 @@ func (m *Mirrors) refresh(ctx context.Context, r *mirror) error {
 	return nil
 }
 
-func (f *refresh) run(ctx context.Context) error {
+func (rf *refresh) run(ctx context.Context) error {
 	var known string
-	isCurrent := f.now().Before(f.record.Recheck) && !f.record.Refreshing
+	isCurrent := rf.now().Before(rf.record.Recheck) && !rf.record.Refreshing
 	if isCurrent {
-		known = f.record.Version
+		known = rf.record.Version
 	}
-	reading, cancel := context.WithTimeoutCause(ctx, f.bounds.readTime,
-		fmt.Errorf("the source could not be read within %s", human.Duration(f.bounds.readTime)))
+	reading, cancel := context.WithTimeoutCause(ctx, rf.bounds.readTime,
+		fmt.Errorf("the source could not be read within %s", human.Duration(rf.bounds.readTime)))
 	defer cancel()
-	pieces, sourceErr := f.readPieces(reading, known)
+	pieces, sourceErr := rf.readPieces(reading, known)
 	if sourceErr != nil && isCurrent {
-		f.version, f.recheck = known, f.record.Recheck
+		rf.version, rf.recheck = known, rf.record.Recheck
 		return sourceErr
 	}
-	p, err := f.begin(ctx, sourceErr == nil)
+	p, err := rf.begin(ctx, sourceErr == nil)
 	if err != nil {
 		return transientError{err}
 	}
@@ -137,31 +137,31 @@ func (f *refresh) run(ctx context.Context) error {
 	} else {
 		err = p.apply(ctx)
 	}
-	f.counted = p.totals()
+	rf.counted = p.totals()
 	return err
 }
 
 // readPieces returns the pieces of the source with their positions, or errUnchanged.
-func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error) {
-	l, err := f.readSource(ctx, known)
+func (rf *refresh) readPieces(ctx context.Context, known string) ([]*piece, error) {
+	l, err := rf.readSource(ctx, known)
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
-	f.version, f.invalidItems, f.bytesRead = l.version, l.invalid.count, 0
-	f.unread, f.unreadLinks = nil, false
-	f.notePace(f.reader.patient.pace())
-	f.notes = strings.Join(l.notes, "\n")
-	if f.failed.count == 0 {
-		f.failed = l.invalid
+	rf.version, rf.invalidItems, rf.bytesRead = l.version, l.invalid.count, 0
+	rf.unread, rf.unreadLinks = nil, false
+	rf.notePace(rf.reader.patient.pace())
+	rf.notes = strings.Join(l.notes, "\n")
+	if rf.failed.count == 0 {
+		rf.failed = l.invalid
 	}
-	pieces, ring, err := f.split(ctx, l.roots)
+	pieces, ring, err := rf.split(ctx, l.roots)
 	if err != nil {
 		return nil, err
 	}
-	arrange(ring, f.record.settings)
+	arrange(ring, rf.record.settings)
 	if l.list != nil {
-		f.list, f.listSize = l.list.Cid, l.list.Size
-		if f.listSize <= f.record.Max/listShares {
+		rf.list, rf.listSize = l.list.Cid, l.list.Size
+		if rf.listSize <= rf.record.Max/listShares {
 			pieces = append(pieces, l.list)
 		}
 	}
@@ -169,24 +169,24 @@ func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error
 }
 
 // begin fences off earlier refreshes, whose commits may still be under way, and reads the claims.
-func (f *refresh) begin(ctx context.Context, hasSource bool) (*plan, error) {
-	f.recheck = f.now().Add(recheckEvery)
-	err := f.update(ctx, f.record, func(r *mirror) {
-		r.Run, r.Refreshing = rand.Text(), true
-		r.noteSequences(f.sequences)
+func (rf *refresh) begin(ctx context.Context, hasSource bool) (*plan, error) {
+	rf.recheck = rf.now().Add(recheckEvery)
+	err := rf.update(ctx, rf.record, func(m *mirror) {
+		m.Run, m.Refreshing = rand.Text(), true
+		m.noteSequences(rf.sequences)
 		if hasSource {
-			r.Notes = f.notes
+			m.Notes = rf.notes
 		}
-		if isURL(r.Source) {
-			r.setRoot("")
+		if isURL(m.Source) {
+			m.setRoot("")
 		} else if hasSource {
-			r.setRoot(f.version)
+			m.setRoot(rf.version)
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	return f.newPlan(ctx)
+	return rf.newPlan(ctx)
 }
 
 // apply takes and releases pieces.
@@ -232,35 +232,35 @@ func (p *plan) assumeUnchanged() {
 }
 
 // skip leaves a piece out of this refresh.
-func (f *refresh) skip(c cid.Cid, why error) {
-	f.skipped[c] = why
+func (rf *refresh) skip(c cid.Cid, why error) {
+	rf.skipped[c] = why
 	if !errors.Is(why, errDenied) {
-		f.failed.add(why)
+		rf.failed.add(why)
 	}
 }
 
 // recordResult stores the end of a refresh in the record, and the time of the next one.
-func (f *refresh) recordResult(r *mirror, err error) {
-	now := f.now()
-	r.noteSequences(f.sequences)
-	r.Totals, r.Holes, r.Recheck, r.Version = f.counted, f.holeList, f.recheck, ""
-	if f.caughtUp {
-		r.EarlierRoot = ""
+func (rf *refresh) recordResult(m *mirror, err error) {
+	now := rf.now()
+	m.noteSequences(rf.sequences)
+	m.Totals, m.Holes, m.Recheck, m.Version = rf.counted, rf.holeList, rf.recheck, ""
+	if rf.caughtUp {
+		m.EarlierRoot = ""
 	}
 	switch {
-	case errors.As(err, new(transientError)) && r.Failures < quietRetries:
-		r.Due = now.Add(quietPause << r.Failures)
-		r.Failures++
-	case f.again:
-		r.Due = now
+	case errors.As(err, new(transientError)) && m.Failures < quietRetries:
+		m.Due = now.Add(quietPause << m.Failures)
+		m.Failures++
+	case rf.again:
+		m.Due = now
 	case err != nil && !errors.Is(err, errUnchanged):
-		r.Refreshing, r.Problem = false, problemOf(err)
-		r.NewPart = r.NewPart && !errors.Is(err, errNoRoom)
-		r.Due = now.Add(syncs.Backoff(minEvery, r.Every, r.Failures))
-		r.Failures++
+		m.Refreshing, m.Problem = false, problemOf(err)
+		m.NewPart = m.NewPart && !errors.Is(err, errNoRoom)
+		m.Due = now.Add(syncs.Backoff(minEvery, m.Every, m.Failures))
+		m.Failures++
 	default:
-		r.Refreshing, r.Problem, r.Failures, r.NewPart = false, "", 0, false
-		r.Version, r.Refreshed, r.Due = f.version, now, now.Add(r.Every)
+		m.Refreshing, m.Problem, m.Failures, m.NewPart = false, "", 0, false
+		m.Version, m.Refreshed, m.Due = rf.version, now, now.Add(m.Every)
 	}
 }
 

@@ -72,30 +72,30 @@ func pushedOut(all []content) (bytes uint64) {
 }
 
 // dailyShare returns the bytes that new pieces may push out in a day.
-func (r *mirror) dailyShare() uint64 {
-	if r.NewPart {
+func (m *mirror) dailyShare() uint64 {
+	if m.NewPart {
 		return maxSize
 	}
-	return r.Max / limitShares
+	return m.Max / limitShares
 }
 
 // recentlyReplaced returns an upper bound of the bytes that were pushed out within the last day.
-func (r *mirror) recentlyReplaced(now time.Time) uint64 {
-	if now.Sub(r.ReplacedAt) >= 24*time.Hour {
+func (m *mirror) recentlyReplaced(now time.Time) uint64 {
+	if now.Sub(m.ReplacedAt) >= 24*time.Hour {
 		return 0
 	}
-	return r.Replaced
+	return m.Replaced
 }
 
 // mayReplace returns the rest of the daily share.
-func (r *mirror) mayReplace(now time.Time) uint64 {
-	return remainder(r.dailyShare(), r.recentlyReplaced(now))
+func (m *mirror) mayReplace(now time.Time) uint64 {
+	return remainder(m.dailyShare(), m.recentlyReplaced(now))
 }
 
 // noteReplaced counts replaced claims toward the daily share.
-func (r *mirror) noteReplaced(gone []content, now time.Time) {
-	if bytes := pushedOut(gone); bytes > 0 && !r.NewPart {
-		r.Replaced, r.ReplacedAt = r.recentlyReplaced(now)+bytes, now
+func (m *mirror) noteReplaced(gone []content, now time.Time) {
+	if bytes := pushedOut(gone); bytes > 0 && !m.NewPart {
+		m.Replaced, m.ReplacedAt = m.recentlyReplaced(now)+bytes, now
 	}
 }
 

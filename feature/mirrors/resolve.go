@@ -21,37 +21,37 @@ const maxSequences = 64
 
 // resolve returns the current root of a source that is a path. It resolves one name at a time, to
 // check each against the denylists and against its highest sequence number.
-func (f *refresh) resolve(ctx context.Context) (cid.Cid, error) {
-	p, err := path.NewPath(f.record.Source)
+func (rf *refresh) resolve(ctx context.Context) (cid.Cid, error) {
+	p, err := path.NewPath(rf.record.Source)
 	for steps := 0; err == nil; steps++ {
 		switch {
 		case steps > namesys.DefaultDepthLimit:
-			return cid.Undef, fmt.Errorf("resolve %s: %w", f.record.Source, namesys.ErrResolveRecursion)
-		case f.o.DeniesPath(p.String()):
+			return cid.Undef, fmt.Errorf("resolve %s: %w", rf.record.Source, namesys.ErrResolveRecursion)
+		case rf.o.DeniesPath(p.String()):
 			return cid.Undef, fmt.Errorf("%s is %w", p, errDenied)
 		case !p.Mutable():
-			return f.resolveBelow(ctx, p)
+			return rf.resolveBelow(ctx, p)
 		}
-		p, err = f.resolveName(ctx, p)
+		p, err = rf.resolveName(ctx, p)
 	}
-	return cid.Undef, fmt.Errorf("resolve %s: %w", f.record.Source, err)
+	return cid.Undef, fmt.Errorf("resolve %s: %w", rf.record.Source, err)
 }
 
 // resolveName replaces the name in a path with its target.
-func (f *refresh) resolveName(ctx context.Context, p path.Path) (path.Path, error) {
-	ctx, cancel := context.WithTimeout(ctx, f.bounds.stallTime)
+func (rf *refresh) resolveName(ctx context.Context, p path.Path) (path.Path, error) {
+	ctx, cancel := context.WithTimeout(ctx, rf.bounds.stallTime)
 	defer cancel()
 	if err := parse.CheckWords(p.String()); err != nil {
 		return nil, err
 	}
 	if name, err := ipns.NameFromString(p.Segments()[1]); err == nil {
-		target, err := f.resolveIPNS(ctx, name)
+		target, err := rf.resolveIPNS(ctx, name)
 		if err != nil {
 			return nil, err
 		}
 		return path.Join(target, p.Segments()[2:]...)
 	}
-	names, err := f.peer.UncachedNames()
+	names, err := rf.peer.UncachedNames()
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +62,8 @@ func (f *refresh) resolveName(ctx context.Context, p path.Path) (path.Path, erro
 	return found.Path, nil
 }
 
-func (f *refresh) resolveIPNS(ctx context.Context, name ipns.Name) (path.Path, error) {
-	found, err := f.peer.IPNS().Node().Routing.SearchValue(ctx, string(name.RoutingKey()),
+func (rf *refresh) resolveIPNS(ctx context.Context, name ipns.Name) (path.Path, error) {
+	found, err := rf.peer.IPNS().Node().Routing.SearchValue(ctx, string(name.RoutingKey()),
 		dht.Quorum(namesys.DefaultResolverDhtRecordCount))
 	if err != nil {
 		return nil, transientError{err}
@@ -82,24 +82,24 @@ func (f *refresh) resolveIPNS(ctx context.Context, name ipns.Name) (path.Path, e
 	if err != nil {
 		return nil, err
 	}
-	if highest := f.record.Sequences[name.String()]; sequence < highest {
+	if highest := rf.record.Sequences[name.String()]; sequence < highest {
 		return nil, fmt.Errorf("the record has the sequence number %d, but an earlier one had %d; to "+
 			"accept it, repeat the source with \"underlay mirrors set --source\"", sequence, highest)
 	}
-	f.sequences[name.String()] = sequence
+	rf.sequences[name.String()] = sequence
 	return record.Value()
 }
 
 // resolveBelow returns the CID at an immutable path.
-func (f *refresh) resolveBelow(ctx context.Context, p path.Path) (cid.Cid, error) {
-	ctx, cancel := context.WithTimeout(blocks.CacheOnly(ctx), f.bounds.stallTime)
+func (rf *refresh) resolveBelow(ctx context.Context, p path.Path) (cid.Cid, error) {
+	ctx, cancel := context.WithTimeout(blocks.CacheOnly(ctx), rf.bounds.stallTime)
 	defer cancel()
 	immutable, err := path.NewImmutablePath(p)
 	if err != nil {
 		return cid.Undef, err
 	}
-	f.reader.top = immutable.RootCid()
-	c, rest, err := f.peer.Node().UnixFSPathResolver.ResolveToLastNode(ctx, immutable)
+	rf.reader.top = immutable.RootCid()
+	c, rest, err := rf.peer.Node().UnixFSPathResolver.ResolveToLastNode(ctx, immutable)
 	if err == nil && len(rest) > 0 {
 		err = errors.New("the path ends inside a block")
 	}
@@ -110,9 +110,9 @@ func (f *refresh) resolveBelow(ctx context.Context, p path.Path) (cid.Cid, error
 }
 
 // noteSequences adds the sequence numbers that a refresh has seen.
-func (r *mirror) noteSequences(seen map[string]uint64) {
-	if len(seen) > 0 && (r.Sequences == nil || len(r.Sequences) > maxSequences) {
-		r.Sequences = make(map[string]uint64)
+func (m *mirror) noteSequences(seen map[string]uint64) {
+	if len(seen) > 0 && (m.Sequences == nil || len(m.Sequences) > maxSequences) {
+		m.Sequences = make(map[string]uint64)
 	}
-	maps.Copy(r.Sequences, seen)
+	maps.Copy(m.Sequences, seen)
 }

@@ -93,13 +93,13 @@ func (s *scheduler) startDue(ctx context.Context, all []records.Record[mirror]) 
 	}
 }
 
-func (s *scheduler) work(ctx context.Context, r mirror) {
+func (s *scheduler) work(ctx context.Context, m mirror) {
 	run := s.refresh
-	if r.Removing {
+	if m.Removing {
 		run = s.finishRemoval
 	}
-	if err := run(ctx, &r); err != nil && ctx.Err() == nil && !errors.Is(err, errSuperseded) {
-		s.o.Logger.Warn("cannot update a mirror; retrying", "mirror", r.Name, "error", err)
+	if err := run(ctx, &m); err != nil && ctx.Err() == nil && !errors.Is(err, errSuperseded) {
+		s.o.Logger.Warn("cannot update a mirror; retrying", "mirror", m.Name, "error", err)
 		syncs.Sleep(ctx, minEvery)
 	}
 }

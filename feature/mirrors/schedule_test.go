@@ -47,7 +47,7 @@ func TestLeaderFollowsSourcesAndCompletesRemovals(t *testing.T) {
 	f.pass(defaultEvery)
 	testkit.Await(t, "the mirror follows the change", holds(3))
 
-	testkit.Must(t, f.m.update(f.ctx, f.record(), func(r *mirror) { r.restart(); r.Removing = true }))
+	testkit.Must(t, f.m.update(f.ctx, f.record(), func(m *mirror) { m.restart(); m.Removing = true }))
 	testkit.Await(t, "the mirror is gone", func() bool { return f.record().Name == "" })
 	if left := f.pins(); len(left) > 0 {
 		t.Errorf("these pins are left: %v", left)

@@ -70,12 +70,12 @@ func (l *listing) checkLength() error {
 }
 
 // readSource returns the roots of the source, or errUnchanged if it has the known version.
-func (f *refresh) readSource(ctx context.Context, known string) (l *listing, err error) {
-	l = &listing{most: f.bounds.pieces}
-	if isURL(f.record.Source) {
-		err = f.readURL(ctx, f.newListTransport(), l, known)
+func (rf *refresh) readSource(ctx context.Context, known string) (l *listing, err error) {
+	l = &listing{most: rf.bounds.pieces}
+	if isURL(rf.record.Source) {
+		err = rf.readURL(ctx, rf.newListTransport(), l, known)
 	} else {
-		err = f.readPath(ctx, l, known)
+		err = rf.readPath(ctx, l, known)
 	}
 	switch {
 	case err != nil:
@@ -90,15 +90,15 @@ func (f *refresh) readSource(ctx context.Context, known string) (l *listing, err
 	return nil, errEmpty
 }
 
-func (f *refresh) readPath(ctx context.Context, l *listing, known string) error {
-	c, err := f.resolve(ctx)
+func (rf *refresh) readPath(ctx context.Context, l *listing, known string) error {
+	c, err := rf.resolve(ctx)
 	if err != nil {
 		return err
 	}
 	if l.version = c.String(); l.version == known {
 		return nil
 	}
-	dag := f.reader.below(c)
+	dag := rf.reader.below(c)
 	node, err := dag.Get(ctx, c)
 	if err != nil || isEmpty(node) {
 		return err
@@ -107,13 +107,13 @@ func (f *refresh) readPath(ctx context.Context, l *listing, known string) error 
 	if !pages.IsList(node) {
 		l.roots = []*piece{root}
 		if isListFile(ctx, dag, node) {
-			l.noteListFile(f.record.Source)
+			l.noteListFile(rf.record.Source)
 		}
 		return nil
 	}
 	root.Label, root.List, root.position = "the list", true, beforeRing
 	l.list = root
-	if err := pages.Read(ctx, dag, node, f.bounds.readBytes, l.add); err != nil {
+	if err := pages.Read(ctx, dag, node, rf.bounds.readBytes, l.add); err != nil {
 		return fmt.Errorf("read the list %s: %w", c, err)
 	}
 	return nil
@@ -129,13 +129,14 @@ func isEmpty(node ipld.Node) bool {
 }
 
 // readURL reads a list from the web. Its version is its hash, followed by its ETag.
-func (f *refresh) readURL(ctx context.Context, web *listTransport, l *listing, known string) error {
+func (rf *refresh) readURL(ctx context.Context, web *listTransport, l *listing,
+	known string) error {
 	header := make(http.Header)
 	if _, etag, _ := strings.Cut(known, " "); etag != "" {
 		header.Set("If-None-Match", etag)
 	}
 	client := &http.Client{Transport: web}
-	body, hasNextPage, err := webget.GetList(ctx, client, f.record.Source, header)
+	body, hasNextPage, err := webget.GetList(ctx, client, rf.record.Source, header)
 	if known != "" && httperr.Status(err) == http.StatusNotModified {
 		return errUnchanged
 	}
@@ -143,10 +144,10 @@ func (f *refresh) readURL(ctx context.Context, web *listTransport, l *listing, k
 		return fmt.Errorf("read the list: %w", err)
 	}
 	defer body.Close()
-	hash, bounded := sha256.New(), &io.LimitedReader{R: body, N: f.bounds.readBytes + 1}
+	hash, bounded := sha256.New(), &io.LimitedReader{R: body, N: rf.bounds.readBytes + 1}
 	omitted, err := pinlist.ReadWithOmissions(io.TeeReader(bounded, hash), l.addItem)
 	if bounded.N == 0 {
-		return fmt.Errorf("the list is larger than %s", human.Size(uint64(f.bounds.readBytes)))
+		return fmt.Errorf("the list is larger than %s", human.Size(uint64(rf.bounds.readBytes)))
 	}
 	if err != nil {
 		return fmt.Errorf("read the list: %w", err)
@@ -166,9 +167,9 @@ type listTransport struct {
 	host, etag string
 }
 
-func (f *refresh) newListTransport() *listTransport {
-	web := &listTransport{restricted: webget.NewClient(f.peer.Options().Dials).Transport}
-	if f.record.AnyAddress {
+func (rf *refresh) newListTransport() *listTransport {
+	web := &listTransport{restricted: webget.NewClient(rf.peer.Options().Dials).Transport}
+	if rf.record.AnyAddress {
 		web.exempt = webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout).Transport
 	}
 	return web

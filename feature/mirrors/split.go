@@ -36,9 +36,9 @@ type pieceKey struct {
 }
 
 // split opens each dag-pb block whose links claim more than a piece.
-func (f *refresh) split(ctx context.Context, roots []*piece) (opened, ring []*piece, _ error) {
-	s := splitter{refresh: f, seen: make(map[pieceKey]bool)}
-	for level := s.sortOut(roots, f.record.Part != "" && len(roots) <= shortList); len(level) > 0; {
+func (rf *refresh) split(ctx context.Context, roots []*piece) (opened, ring []*piece, _ error) {
+	s := splitter{refresh: rf, seen: make(map[pieceKey]bool)}
+	for level := s.sortOut(roots, rf.record.Part != "" && len(roots) <= shortList); len(level) > 0; {
 		var next []*piece
 		for some := range slices.Chunk(level, readWorkers) {
 			large, err := s.openAll(ctx, some)
@@ -114,30 +114,30 @@ func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, 
 	return large, nil
 }
 
-func (f *refresh) tooDeep(p *piece) error {
+func (rf *refresh) tooDeep(p *piece) error {
 	return fmt.Errorf("%s cannot be split within %d levels, as happens with a long linked log; such "+
 		"content must be complete and fit into one piece, so mirror it with a --piece of its size and "+
-		"a --max of %d times that, or pin it", p.Root, f.bounds.depth, limitShares+1)
+		"a --max of %d times that, or pin it", p.Root, rf.bounds.depth, limitShares+1)
 }
 
-func (f *refresh) tooManyPieces() error {
+func (rf *refresh) tooManyPieces() error {
 	return fmt.Errorf("the source has more than %d pieces; mirror it with a larger --piece, or "+
-		"mirror its folders", f.bounds.pieces)
+		"mirror its folders", rf.bounds.pieces)
 }
 
 // readAll returns the first block of each piece, or nil for a piece that the refresh must skip. It
 // fails once the refresh has read more than so many bytes.
-func (f *refresh) readAll(ctx context.Context, pieces []*piece, most int64) ([]ipld.Node, error) {
+func (rf *refresh) readAll(ctx context.Context, pieces []*piece, most int64) ([]ipld.Node, error) {
 	type result struct {
 		node ipld.Node
 		err  error
 		late lateBlock
 	}
 	// The ring depends on these blocks, so they get more time than others.
-	group := f.newSearchGroup(patience{max(f.patience.Least, searchPatience), f.patience.First})
+	group := rf.newSearchGroup(patience{max(rf.patience.Least, searchPatience), rf.patience.First})
 	results := syncs.Parallel(pieces, func(p *piece) (r result) {
-		if f.skipped[p.Cid] == nil {
-			r.node, r.err = f.reader.below(p.Root).getWith(ctx, p.Cid,
+		if rf.skipped[p.Cid] == nil {
+			r.node, r.err = rf.reader.below(p.Root).getWith(ctx, p.Cid,
 				group.downloader(func(b lateBlock) { r.late = b }))
 		}
 		return r
@@ -145,22 +145,22 @@ func (f *refresh) readAll(ctx context.Context, pieces []*piece, most int64) ([]i
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
-	f.notePace(group.pace())
+	rf.notePace(group.pace())
 	nodes := make([]ipld.Node, len(pieces))
 	for i, r := range results {
 		switch nodes[i] = r.node; {
 		case r.node != nil:
-			f.bytesRead += int64(len(r.node.RawData()))
+			rf.bytesRead += int64(len(r.node.RawData()))
 		case r.late.Cid.Defined():
-			f.noteHole(r.late)
+			rf.noteHole(r.late)
 		case r.err != nil:
-			f.skip(pieces[i].Cid, r.err)
+			rf.skip(pieces[i].Cid, r.err)
 		}
-		if p := pieces[i]; f.isHole(p.Cid) {
-			f.unread, f.unreadLinks = append(f.unread, p), f.unreadLinks || !isRaw(p.Cid)
+		if p := pieces[i]; rf.isHole(p.Cid) {
+			rf.unread, rf.unreadLinks = append(rf.unread, p), rf.unreadLinks || !isRaw(p.Cid)
 		}
 	}
-	if f.bytesRead > most {
+	if rf.bytesRead > most {
 		return nil, fmt.Errorf("the source has more than %s above its pieces; mirror it with a larger "+
 			"--piece", human.Size(uint64(most)))
 	}

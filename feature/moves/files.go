@@ -28,8 +28,8 @@ type repoBlockstore struct {
 	r *run
 }
 
-func (s repoBlockstore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	return s.r.block(ctx, c)
+func (b repoBlockstore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	return b.r.block(ctx, c)
 }
 
 // adoptFiles links the entries of a repository's top folder into the cluster's top folder.

@@ -70,17 +70,17 @@ type protection struct {
 }
 
 // noteRoot records that an item pins this root.
-func (d *round) noteRoot(pin clusterapi.Pin) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.roots = append(d.roots, pin.Cid)
+func (r *round) noteRoot(pin clusterapi.Pin) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.roots = append(r.roots, pin.Cid)
 }
 
 // noteDeferred records that a deferred step needs this root.
-func (d *round) noteDeferred(pin clusterapi.Pin) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.deferred[rootOf(pin)] = true
+func (r *round) noteDeferred(pin clusterapi.Pin) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deferred[rootOf(pin)] = true
 }
 
 // roundStep stores or reads the blocks of a round. It must use the context passed to it.

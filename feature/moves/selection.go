@@ -64,7 +64,7 @@ func (r *run) selectEntries(ctx context.Context) ([]*pinlist.Entry, error) {
 }
 
 // isFiltered reports whether an export selects less than everything.
-func (q request) isFiltered() bool { return q.Name != "" || q.Label != "" || q.Account != "" }
+func (r request) isFiltered() bool { return r.Name != "" || r.Label != "" || r.Account != "" }
 
 // lookUpAccount replaces the name of the selected account with its ID.
 func (s *selection) lookUpAccount(ctx context.Context) error {

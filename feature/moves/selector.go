@@ -25,4 +25,4 @@ func (s Selector) HasPin(o clusterapi.PinOptions) bool {
 // HasName reports whether the published name with a label is chosen.
 func (s Selector) HasName(label string) bool { return s == Selector{} || label == s.Label }
 
-func (q request) selector() Selector { return Selector{Name: q.Name, Label: q.Label} }
+func (r request) selector() Selector { return Selector{Name: r.Name, Label: r.Label} }

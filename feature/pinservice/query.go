@@ -71,7 +71,7 @@ func listParam(q url.Values, name string) []string {
 	return strings.Split(strings.Join(q[name], ","), ",")
 }
 
-func (o *query) parseCids(q url.Values) error {
+func (pq *query) parseCids(q url.Values) error {
 	cids := listParam(q, "cid")
 	if len(cids) > maxCids {
 		return badField("cid", "%d CIDs, at most %d", len(cids), maxCids)
@@ -81,14 +81,14 @@ func (o *query) parseCids(q url.Values) error {
 		if err != nil {
 			return badField("cid", "%w", err)
 		}
-		if !slices.Contains(o.cids, clusterapi.NewCid(c)) {
-			o.cids = append(o.cids, clusterapi.NewCid(c))
+		if !slices.Contains(pq.cids, clusterapi.NewCid(c)) {
+			pq.cids = append(pq.cids, clusterapi.NewCid(c))
 		}
 	}
 	return nil
 }
 
-func (o *query) parseName(q url.Values) error {
+func (pq *query) parseName(q url.Values) error {
 	name := q.Get("name")
 	if n := utf8.RuneCountInString(name); n > maxName {
 		return badField("name", "%d characters, at most %d", n, maxName)
@@ -98,7 +98,7 @@ func (o *query) parseName(q url.Values) error {
 	switch m := q.Get("match"); m {
 	case "", "exact":
 		match = func(s string) bool { return s == name }
-		o.exactName = name
+		pq.exactName = name
 	case "iexact":
 		match = func(s string) bool { return strings.EqualFold(s, name) }
 	case "partial":
@@ -109,41 +109,41 @@ func (o *query) parseName(q url.Values) error {
 		return badField("match", "%q is not exact, iexact, partial or ipartial", m)
 	}
 	if name != "" {
-		o.name = match
+		pq.name = match
 	}
 	return nil
 }
 
-func (o *query) parseMeta(q url.Values) error {
+func (pq *query) parseMeta(q url.Values) error {
 	s := q.Get("meta")
 	if s == "" {
 		return nil
 	}
-	if err := json.Unmarshal([]byte(s), &o.meta); err != nil || o.meta == nil {
+	if err := json.Unmarshal([]byte(s), &pq.meta); err != nil || pq.meta == nil {
 		return badField("meta", "%q is not a JSON object with strings", s)
 	}
-	for k, v := range o.meta {
+	for k, v := range pq.meta {
 		pair, err := encodeJSON(map[string]string{k: v})
 		if err != nil {
 			return badField("meta", "%w", err)
 		}
-		o.pairs = append(o.pairs, bytes.Trim(pair, "{}\n"))
+		pq.pairs = append(pq.pairs, bytes.Trim(pair, "{}\n"))
 	}
 	return nil
 }
 
-func (o *query) parseStatuses(q url.Values) error {
+func (pq *query) parseStatuses(q url.Values) error {
 	for _, s := range listParam(q, "status") {
 		if !slices.Contains(statuses(), status(s)) {
 			return badField("status", "%q is not queued, pinning, pinned or failed", s)
 		}
-		o.statuses = o.statuses.with(status(s))
+		pq.statuses = pq.statuses.with(status(s))
 	}
 	return nil
 }
 
-func (o *query) parseTimes(q url.Values) error {
-	for name, to := range map[string]*time.Time{"before": &o.before, "after": &o.after} {
+func (pq *query) parseTimes(q url.Values) error {
+	for name, to := range map[string]*time.Time{"before": &pq.before, "after": &pq.after} {
 		s := q.Get(name)
 		if s == "" {
 			continue
@@ -157,7 +157,7 @@ func (o *query) parseTimes(q url.Values) error {
 	return nil
 }
 
-func (o *query) parseLimit(q url.Values) error {
+func (pq *query) parseLimit(q url.Values) error {
 	s := q.Get("limit")
 	if s == "" {
 		return nil
@@ -166,16 +166,16 @@ func (o *query) parseLimit(q url.Values) error {
 	if err != nil || n < 1 || n > maxLimit {
 		return badField("limit", "%q is not a number from 1 to %d", s, maxLimit)
 	}
-	o.limit = n
+	pq.limit = n
 	return nil
 }
 
 // matches checks the name and metadata of a stored request.
-func (o *query) matches(r record) (bool, error) {
-	if len(o.meta) == 0 {
-		return o.matchesPin(r.pin), nil
+func (pq *query) matches(r record) (bool, error) {
+	if len(pq.meta) == 0 {
+		return pq.matchesPin(r.pin), nil
 	}
-	for _, pair := range o.pairs { // avoids decoding most records
+	for _, pair := range pq.pairs { // avoids decoding most records
 		if !bytes.Contains(r.rest, pair) {
 			return false, nil
 		}
@@ -184,35 +184,35 @@ func (o *query) matches(r record) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return o.matchesPin(r.pin), nil
+	return pq.matchesPin(r.pin), nil
 }
 
 // matchesPin checks name and metadata.
-func (o *query) matchesPin(p Pin) bool {
-	for k, v := range o.meta {
+func (pq *query) matchesPin(p Pin) bool {
+	for k, v := range pq.meta {
 		if have, ok := p.Meta[k]; !ok || have != v {
 			return false
 		}
 	}
-	return o.name == nil || o.name(p.Name)
+	return pq.name == nil || pq.name(p.Name)
 }
 
 // includes reports whether a time is in the time range.
-func (o *query) includes(t time.Time) bool {
-	return (o.before.IsZero() || t.Before(o.before)) && t.After(o.after)
+func (pq *query) includes(t time.Time) bool {
+	return (pq.before.IsZero() || t.Before(pq.before)) && t.After(pq.after)
 }
 
 // keys returns the keys of the records in the time range. to is not included.
-func (o *query) keys() (from, to string) {
+func (pq *query) keys() (from, to string) {
 	from, to = recordSpace, recordSpace+"\x7f"
-	if !o.before.IsZero() {
-		if micros := ceilMicro(o.before); micros > 0 {
+	if !pq.before.IsZero() {
+		if micros := ceilMicro(pq.before); micros > 0 {
 			from += timeKey(micros - 1)
 		} else {
 			from = to
 		}
 	}
-	if micros := o.after.UnixMicro(); !o.after.IsZero() && micros >= 0 {
+	if micros := pq.after.UnixMicro(); !pq.after.IsZero() && micros >= 0 {
 		to = recordSpace + timeKey(micros)
 	}
 	return from, to

@@ -96,24 +96,24 @@ func computeChecksum(content io.Reader, algorithm string) (checksumReader, error
 
 // source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
 // unless size is negative.
-func (s checksumReader) source(algorithm string, size int64) buckets.Source {
+func (r checksumReader) source(algorithm string, size int64) buckets.Source {
 	algorithm = cmp.Or(algorithm, defaultChecksum)
 	return func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
-		if algorithm != s.algorithm {
-			computed, err := computeChecksum(s.Reader, algorithm)
+		if algorithm != r.algorithm {
+			computed, err := computeChecksum(r.Reader, algorithm)
 			if err != nil {
 				return buckets.Content{}, err
 			}
-			s = computed
+			r = computed
 		}
-		c, err := buckets.FromReader(s)(ctx, to)
+		c, err := buckets.FromReader(r)(ctx, to)
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return buckets.Content{}, err
 		}
 		if err != nil || size >= 0 && c.Size != size {
 			return buckets.Content{}, errIncomplete(io.ErrUnexpectedEOF)
 		}
-		c.Checksum = buckets.Checksum{Algorithm: algorithm, Value: s.sum()}
+		c.Checksum = buckets.Checksum{Algorithm: algorithm, Value: r.sum()}
 		return c, nil
 	}
 }

@@ -27,9 +27,9 @@ func (c caller) private() caller {
 }
 
 // hidesCid checks a success that is about private content.
-func (a response) hidesCid() response {
-	a.t.Helper()
-	return a.is(200, encrypted, "!Cid: ", "!bafkrei", "!bafybei")
+func (r response) hidesCid() response {
+	r.t.Helper()
+	return r.is(200, encrypted, "!Cid: ", "!bafkrei", "!bafybei")
 }
 
 func (c caller) storedObject(key string) buckets.Object {

@@ -34,8 +34,8 @@ type ExportedObject struct {
 
 // EachObject calls f with the current objects of all buckets, until f fails. For an unreadable
 // bucket or object, f gets an error, and the account and claim if they are known.
-func (m Exporter) EachObject(ctx context.Context, f func(ExportedObject, error) error) error {
-	all, unreadable, err := m.Buckets.Readable(ctx)
+func (ex Exporter) EachObject(ctx context.Context, f func(ExportedObject, error) error) error {
+	all, unreadable, err := ex.Buckets.Readable(ctx)
 	if err != nil {
 		return err
 	}
@@ -169,10 +169,10 @@ const (
 // AdoptObject stores an object that EachObject has described. It creates a missing bucket for the
 // owner of ctx, and never replaces an object. It adds to the bucket of another account only if the
 // object was exported from that very bucket. For a dry run, content is nil.
-func (m Exporter) AdoptObject(ctx context.Context, e ExportedObject,
+func (ex Exporter) AdoptObject(ctx context.Context, e ExportedObject,
 	content io.Reader) (Presence, error) {
 	name, key, _ := strings.Cut(strings.TrimPrefix(e.Options.Name, "s3://"), "/")
-	b, err := m.bucketFor(ctx, name, "", content == nil)
+	b, err := ex.bucketFor(ctx, name, "", content == nil)
 	if err != nil || b == nil {
 		return Absent, err
 	}
@@ -194,12 +194,13 @@ func (m Exporter) AdoptObject(ctx context.Context, e ExportedObject,
 
 // AdoptRedacted is AdoptObject for a private object whose blocks are in the cluster. It stays
 // private, even in a bucket on IPFS.
-func (m Exporter) AdoptRedacted(ctx context.Context, e ExportedObject, dry bool) (Presence, error) {
+func (ex Exporter) AdoptRedacted(ctx context.Context, e ExportedObject,
+	dry bool) (Presence, error) {
 	sealed, err := base64.StdEncoding.DecodeString(e.Options.Metadata[sealedMeta])
 	if err != nil {
 		return Absent, fmt.Errorf("its sealed record is damaged: %w", err)
 	}
-	p, err := m.Buckets.OpenPortable(sealed)
+	p, err := ex.Buckets.OpenPortable(sealed)
 	if err != nil {
 		return Absent, err
 	}
@@ -207,7 +208,7 @@ func (m Exporter) AdoptRedacted(ctx context.Context, e ExportedObject, dry bool)
 	if o.Cid != e.Cid {
 		return Absent, errors.New("its sealed record belongs to other content")
 	}
-	b, err := m.bucketFor(ctx, p.Bucket, p.Kind, dry)
+	b, err := ex.bucketFor(ctx, p.Bucket, p.Kind, dry)
 	if err != nil || b == nil {
 		return Absent, err
 	}
@@ -220,16 +221,16 @@ func (m Exporter) AdoptRedacted(ctx context.Context, e ExportedObject, dry bool)
 
 // bucketFor returns a bucket that the owner of ctx may change. It creates a missing one with the
 // given kind, except in a dry run, where the result is nil.
-func (m Exporter) bucketFor(ctx context.Context, name string, kind buckets.Kind,
+func (ex Exporter) bucketFor(ctx context.Context, name string, kind buckets.Kind,
 	dry bool) (*buckets.Bucket, error) {
-	b, err := m.Buckets.Bucket(ctx, name)
+	b, err := ex.Buckets.Bucket(ctx, name)
 	if errors.Is(err, buckets.ErrNoBucket) {
 		if dry {
 			return nil, nil
 		}
-		err = m.Buckets.Create(ctx, name, buckets.Settings{Kind: kind})
+		err = ex.Buckets.Create(ctx, name, buckets.Settings{Kind: kind})
 		if err == nil || errors.Is(err, buckets.ErrExists) { // a concurrent call may be first
-			b, err = m.Buckets.Bucket(ctx, name)
+			b, err = ex.Buckets.Bucket(ctx, name)
 		}
 	}
 	if err != nil {

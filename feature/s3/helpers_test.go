@@ -205,48 +205,48 @@ type response struct {
 
 // is checks the status, and that the headers or the body contain each part. A part that begins with
 // "!" must be absent. Header names have their canonical case.
-func (a response) is(status int, parts ...string) response {
-	a.t.Helper()
+func (r response) is(status int, parts ...string) response {
+	r.t.Helper()
 	var all bytes.Buffer
-	testkit.Must(a.t, a.header.Write(&all))
-	all.WriteString(a.body)
-	if a.status != status {
-		a.t.Errorf("%s: got status %d, want %d: %.500s", a.request, a.status, status, a.body)
-		return a
+	testkit.Must(r.t, r.header.Write(&all))
+	all.WriteString(r.body)
+	if r.status != status {
+		r.t.Errorf("%s: got status %d, want %d: %.500s", r.request, r.status, status, r.body)
+		return r
 	}
 	for _, part := range parts {
 		text, absent := strings.CutPrefix(part, "!")
 		if strings.Contains(all.String(), text) == absent {
-			a.t.Errorf("%s: want %q in\n%.1500s", a.request, part, &all)
+			r.t.Errorf("%s: want %q in\n%.1500s", r.request, part, &all)
 		}
 	}
-	return a
+	return r
 }
 
 // fails checks the status and the code of an error.
-func (a response) fails(status int, code string) response {
-	a.t.Helper()
-	return a.is(status, "<Code>"+code+"</Code>")
+func (r response) fails(status int, code string) response {
+	r.t.Helper()
+	return r.is(status, "<Code>"+code+"</Code>")
 }
 
-func (a response) denied() {
-	a.t.Helper()
-	a.fails(403, "AccessDenied")
+func (r response) denied() {
+	r.t.Helper()
+	r.fails(403, "AccessDenied")
 }
 
 // shows checks the status and the whole body.
-func (a response) shows(status int, body string) response {
-	a.t.Helper()
-	if a.status != status || a.body != body {
-		a.t.Errorf("%s: got %d %.300q, want %d %.300q", a.request, a.status, a.body, status, body)
+func (r response) shows(status int, body string) response {
+	r.t.Helper()
+	if r.status != status || r.body != body {
+		r.t.Errorf("%s: got %d %.300q, want %d %.300q", r.request, r.status, r.body, status, body)
 	}
-	return a
+	return r
 }
 
 // texts returns the texts of the elements whose names match a pattern, with spaces between them.
-func (a response) texts(pattern string) string {
+func (r response) texts(pattern string) string {
 	var all []string
-	for _, m := range regexp.MustCompile("<(?:"+pattern+")>([^<]+)").FindAllStringSubmatch(a.body,
+	for _, m := range regexp.MustCompile("<(?:"+pattern+")>([^<]+)").FindAllStringSubmatch(r.body,
 		-1) {
 		all = append(all, m[1])
 	}
@@ -254,15 +254,15 @@ func (a response) texts(pattern string) string {
 }
 
 // lists checks the result of texts in a successful response.
-func (a response) lists(pattern, want string) response {
-	a.t.Helper()
-	if got := a.is(200).texts(pattern); got != want {
-		a.t.Errorf("%s: got %s %q, want %q", a.request, pattern, got, want)
+func (r response) lists(pattern, want string) response {
+	r.t.Helper()
+	if got := r.is(200).texts(pattern); got != want {
+		r.t.Errorf("%s: got %s %q, want %q", r.request, pattern, got, want)
 	}
-	return a
+	return r
 }
 
-func (a response) version() string { return a.header.Get("X-Amz-Version-Id") }
+func (r response) version() string { return r.header.Get("X-Amz-Version-Id") }
 
 // element returns an XML element.
 func element(name string, content ...string) string {

@@ -40,14 +40,14 @@ type objectFields struct {
 	legal types.ObjectLockLegalHoldStatus
 }
 
-func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
-	encodings := slices.DeleteFunc(strings.Split(text(d.encoding), ","),
+func (f objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
+	encodings := slices.DeleteFunc(strings.Split(text(f.encoding), ","),
 		func(e string) bool { return strings.TrimSpace(e) == "aws-chunked" }) // only for the upload
-	o = buckets.Object{Key: *d.key, Meta: d.meta, Headers: map[string]string{
+	o = buckets.Object{Key: *f.key, Meta: f.meta, Headers: map[string]string{
 		"content-encoding":    strings.TrimSpace(strings.Join(encodings, ",")),
-		"content-disposition": text(d.disposition), "content-language": text(d.language),
-		"cache-control": text(d.cache), "expires": text(d.expires), redirectHeader: text(d.redirect),
-	}, Lock: buckets.Lock{Mode: string(d.mode), Until: aws.ToTime(d.until), Legal: string(d.legal)}}
+		"content-disposition": text(f.disposition), "content-language": text(f.language),
+		"cache-control": text(f.cache), "expires": text(f.expires), redirectHeader: text(f.redirect),
+	}, Lock: buckets.Lock{Mode: string(f.mode), Until: aws.ToTime(f.until), Legal: string(f.legal)}}
 	maps.DeleteFunc(o.Headers, func(_, value string) bool { return value == "" })
 	for name, value := range o.Meta {
 		if !utf8.ValidString(value) {
@@ -55,19 +55,19 @@ func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 				name)
 		}
 	}
-	if text(d.kind) != defaultContentType {
-		o.Type = text(d.kind)
+	if text(f.kind) != defaultContentType {
+		o.Type = text(f.kind)
 	}
 	if o.Lock.Mode+o.Lock.Legal != "" && b.Documents[docLock] == "" {
 		return o, s3err.GetAPIError(s3err.ErrMissingObjectLockConfigurationNoSpaces)
 	}
-	o.Tags, err = backend.ParseObjectTags(text(d.tags))
+	o.Tags, err = backend.ParseObjectTags(text(f.tags))
 	return o, err
 }
 
 // newObject returns the object that an upload or a copy asks for.
-func (c *call) newObject(b *buckets.Bucket, d objectFields) (buckets.Object, error) {
-	o, err := d.object(b)
+func (c *call) newObject(b *buckets.Bucket, f objectFields) (buckets.Object, error) {
+	o, err := f.object(b)
 	if err != nil {
 		return o, err
 	}

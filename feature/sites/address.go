@@ -29,26 +29,26 @@ func addressesOf(n keys.Site) []string {
 func unique(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
 
 // updateAddresses changes the table so that exactly the name's addresses lead to it.
-func (s *Sites) updateAddresses(ctx context.Context, st *attempt) error {
-	had, has := addressesOf(st.before.stored.Value), addressesOf(st.after)
+func (s *Sites) updateAddresses(ctx context.Context, a *attempt) error {
+	had, has := addressesOf(a.before.stored.Value), addressesOf(a.after)
 	for _, address := range slices.Concat(had, has) {
 		at, err := s.addresses.Get(ctx, address)
 		if err != nil {
 			return err
 		}
-		ours := at.Value.Name == st.after.IPNS
+		ours := at.Value.Name == a.after.IPNS
 		switch {
 		case ours && !slices.Contains(has, address):
-			st.add(s.addresses.Delete(at))
+			a.add(s.addresses.Delete(at))
 		case ours, slices.Contains(had, address):
 		case at.Revision != 0:
 			return errTaken(address)
 		default:
-			if err := s.checkFree(ctx, st, address); err != nil {
+			if err := s.checkFree(ctx, a, address); err != nil {
 				return err
 			}
-			at.Value = ipns.Address{Name: st.after.IPNS}
-			st.add(s.addresses.Set(at))
+			at.Value = ipns.Address{Name: a.after.IPNS}
+			a.add(s.addresses.Set(at))
 		}
 	}
 	return nil
@@ -56,16 +56,16 @@ func (s *Sites) updateAddresses(ctx context.Context, st *attempt) error {
 
 // checkFree refuses a new address that another account uses without a record: as the name of a key,
 // or as a domain's www counterpart.
-func (s *Sites) checkFree(ctx context.Context, st *attempt, address string) error {
+func (s *Sites) checkFree(ctx context.Context, a *attempt, address string) error {
 	used := address
-	if slices.Contains(st.after.Hosts, address) {
+	if slices.Contains(a.after.Hosts, address) {
 		used = domains.WWWCounterpart(address)
 	}
 	other, err := s.find(consensus.AsOperator(ctx), used)
 	if err != nil {
 		return err
 	}
-	if other.IPNS == "" || other.IPNS == st.after.IPNS {
+	if other.IPNS == "" || other.IPNS == a.after.IPNS {
 		return nil
 	}
 	if !other.allows(ctx, consensus.Change) || used == address && other.exists() {

@@ -48,7 +48,7 @@ type attempt struct {
 	copiesChanged bool               // the attempt changes the number of copies
 }
 
-func (st *attempt) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
+func (a *attempt) add(ops ...pinset.Op) { a.ops = append(a.ops, ops...) }
 
 // commit makes a change in one log entry, and returns the name afterwards.
 func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
@@ -127,30 +127,30 @@ func (s *Sites) prepare(ctx context.Context, c change, owner string) (*attempt, 
 	if err := c.checkStillAllowed(ctx, before); err != nil {
 		return nil, err
 	}
-	st := &attempt{change: c, before: before, after: clone(before.Site)}
-	st.after.Account = owner
+	a := &attempt{change: c, before: before, after: clone(before.Site)}
+	a.after.Account = owner
 	// The hand-over of an account changes only the owner of the key, and not the name's record.
-	st.add(s.o.Keys.RequireOwner(before.owner))
-	if err := c.edit(ctx, &st.after); err != nil {
+	a.add(s.o.Keys.RequireOwner(before.owner))
+	if err := c.edit(ctx, &a.after); err != nil {
 		return nil, err
 	}
-	if len(st.after.Former) > maxFormer {
+	if len(a.after.Former) > maxFormer {
 		return nil, conflict("%s has %d earlier labels, which is the limit; choose one of them",
 			c.target.Label, maxFormer)
 	}
-	trim(&st.after, s.now())
-	if err := s.trimToFit(&st.after); err != nil {
+	trim(&a.after, s.now())
+	if err := s.trimToFit(&a.after); err != nil {
 		return nil, err
 	}
 	for _, part := range []func(context.Context, *attempt) error{
 		s.updateAddresses, s.storeKey, s.store, s.storeCopies, s.updateRecord, s.deny, s.logChange,
 		s.addExtraOps,
 	} {
-		if err := part(ctx, st); err != nil {
+		if err := part(ctx, a); err != nil {
 			return nil, err
 		}
 	}
-	return st, nil
+	return a, nil
 }
 
 // checkStillAllowed refuses a change that the name, as it is now, no longer allows.
@@ -188,10 +188,10 @@ func (s *Sites) trimToFit(n *keys.Site) error {
 }
 
 // storeKey adds the operations that store a name's new IPNS key, or the key's new owner.
-func (s *Sites) storeKey(ctx context.Context, st *attempt) error {
-	key := st.target.key
+func (s *Sites) storeKey(ctx context.Context, a *attempt) error {
+	key := a.target.key
 	switch {
-	case st.newKey:
+	case a.newKey:
 		other, err := s.o.Keys.ByName(ctx, key.KeyName)
 		if err != nil {
 			return err
@@ -200,71 +200,71 @@ func (s *Sites) storeKey(ctx context.Context, st *attempt) error {
 			return conflict("somebody else has just created %s; look at it, then publish again",
 				key.KeyName)
 		}
-		st.add(s.o.Keys.SetOwner(key.Name, st.after.Account), s.o.Keys.Add(key))
-	case st.request.Account != "":
-		ops, err := s.o.Keys.HandOver(ctx, key, st.before.Account, st.after.Account)
+		a.add(s.o.Keys.SetOwner(key.Name, a.after.Account), s.o.Keys.Add(key))
+	case a.request.Account != "":
+		ops, err := s.o.Keys.HandOver(ctx, key, a.before.Account, a.after.Account)
 		if err != nil {
 			return err
 		}
-		st.add(ops...)
+		a.add(ops...)
 	}
 	return nil
 }
 
 // store adds the operation that stores or deletes the name's record. The record's revision orders
 // concurrent changes.
-func (s *Sites) store(_ context.Context, st *attempt) error {
-	record := st.before.stored
+func (s *Sites) store(_ context.Context, a *attempt) error {
+	record := a.before.stored
 	switch {
-	case len(st.after.Versions) > 0:
-		record.Value = st.after
-		st.add(s.published.Set(record))
+	case len(a.after.Versions) > 0:
+		record.Value = a.after
+		a.add(s.published.Set(record))
 	case record.Revision != 0:
-		st.add(s.published.Delete(record))
+		a.add(s.published.Delete(record))
 	}
 	return nil
 }
 
 // updateRecord adds the operations that point the name's IPNS record at its current version.
-func (s *Sites) updateRecord(ctx context.Context, st *attempt) error {
-	is := st.after.Target()
+func (s *Sites) updateRecord(ctx context.Context, a *attempt) error {
+	is := a.after.Target()
 	switch {
-	case st.record != nil, is == st.before.Target():
-		st.add(st.record...)
+	case a.record != nil, is == a.before.Target():
+		a.add(a.record...)
 		return nil
-	case st.target.key.Private == nil && is == keys.EmptyFolder:
+	case a.target.key.Private == nil && is == keys.EmptyFolder:
 		return nil
-	case st.target.key.Private == nil:
-		return conflict("the key of %s is missing; import it, or remove the name", st.target.Label)
+	case a.target.key.Private == nil:
+		return conflict("the key of %s is missing; import it, or remove the name", a.target.Label)
 	}
 	to, err := path.NewPath(is)
 	if err != nil {
-		return fmt.Errorf("read a version of %s: %w", st.target.Label, err)
+		return fmt.Errorf("read a version of %s: %w", a.target.Label, err)
 	}
-	op, err := s.o.IPNS.PublishOp(ctx, st.target.key, to)
+	op, err := s.o.IPNS.PublishOp(ctx, a.target.key, to)
 	if err != nil {
 		return err
 	}
-	st.signedRecord = op.Value.Data
-	st.add(op)
+	a.signedRecord = op.Value.Data
+	a.add(op)
 	return nil
 }
 
 // unchanged reports whether the attempt leaves the name as it is.
-func (st *attempt) unchanged() bool {
-	return !st.copiesChanged && reflect.DeepEqual(st.before.Site, st.after)
+func (a *attempt) unchanged() bool {
+	return !a.copiesChanged && reflect.DeepEqual(a.before.Site, a.after)
 }
 
 // uses returns the changes to the claims that keep the name's versions pinned.
-func (st *attempt) uses() (uses []records.Use) {
-	had, has := contentOf(st.before.stored.Value), contentOf(st.after)
-	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label
+func (a *attempt) uses() (uses []records.Use) {
+	had, has := contentOf(a.before.stored.Value), contentOf(a.after)
+	anew := a.before.Account != a.after.Account || a.before.Label != a.after.Label
 	for c := range has {
-		uploaded := st.request.Uploaded &&
-			slices.ContainsFunc(st.newContent, func(g pins.NewContent) bool { return g.Cid == c })
+		uploaded := a.request.Uploaded &&
+			slices.ContainsFunc(a.newContent, func(g pins.NewContent) bool { return g.Cid == c })
 		if !had[c] || anew || uploaded {
-			uses = append(uses, records.Use{Cid: c, Name: st.after.Label, Relabel: had[c],
-				Uploaded: uploaded, Previous: st.before.currentCID()})
+			uses = append(uses, records.Use{Cid: c, Name: a.after.Label, Relabel: had[c],
+				Uploaded: uploaded, Previous: a.before.currentCID()})
 		}
 	}
 	for c := range had {

@@ -21,20 +21,20 @@ func (s *Sites) checkCopies(ctx context.Context, r request) error {
 }
 
 // storeCopies stores the requested number of copies, or deletes it along with the name.
-func (s *Sites) storeCopies(ctx context.Context, st *attempt) error {
+func (s *Sites) storeCopies(ctx context.Context, a *attempt) error {
 	switch {
-	case len(st.after.Versions) == 0:
-	case st.request.Copies != nil:
-		st.copies = replication.Copies(*st.request.Copies)
+	case len(a.after.Versions) == 0:
+	case a.request.Copies != nil:
+		a.copies = replication.Copies(*a.request.Copies)
 	default:
 		return nil
 	}
-	ops, err := s.o.Pins.Policy.SetOwnCopies(ctx, consensus.ForName+st.after.IPNS, st.copies)
+	ops, err := s.o.Pins.Policy.SetOwnCopies(ctx, consensus.ForName+a.after.IPNS, a.copies)
 	if err != nil {
 		return err
 	}
-	st.copiesChanged = len(ops) > 0
-	st.add(ops...)
+	a.copiesChanged = len(ops) > 0
+	a.add(ops...)
 	return nil
 }
 

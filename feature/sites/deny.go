@@ -17,29 +17,29 @@ import (
 // no longer kept stays.
 //
 // It needs an administrator, because any account can make any CID a version.
-func (s *Sites) deny(ctx context.Context, st *attempt) (err error) {
+func (s *Sites) deny(ctx context.Context, a *attempt) (err error) {
 	who := consensus.OwnerOf(ctx)
-	for i, v := range st.after.Versions {
-		denied := denies(st.after, v)
-		repeated := slices.IndexFunc(st.after.Versions, sameContent(v)) < i
-		if repeated || denied == denies(st.before.Site, v) {
+	for i, v := range a.after.Versions {
+		denied := denies(a.after, v)
+		repeated := slices.IndexFunc(a.after.Versions, sameContent(v)) < i
+		if repeated || denied == denies(a.before.Site, v) {
 			continue
 		}
 		var more []pinset.Op
 		switch {
 		case who.Confined:
 			return forbidden("only an administrator can deny the content of %s under its CID, or "+
-				"allow it again", st.target.Label)
+				"allow it again", a.target.Label)
 		case denied:
 			more, err = denylist.TakeDown(ctx, s.o.State, api.DenyRule{Rule: v.Target(), At: s.now(),
 				By: cmp.Or(consensus.ActorOf(ctx), consensus.ByCluster)})
 		default:
-			more, err = s.allow(ctx, st.after.IPNS, v)
+			more, err = s.allow(ctx, a.after.IPNS, v)
 		}
 		if err != nil {
 			return err
 		}
-		st.add(more...)
+		a.add(more...)
 	}
 	return nil
 }

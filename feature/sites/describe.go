@@ -12,8 +12,8 @@ import (
 // describe returns the history entry for the main effect of an attempt. Did is empty if the attempt
 // has none; the expiry of old versions does not count. The entry has an undo only if that request
 // restores the earlier state.
-func (st *attempt) describe() historyEntry {
-	was, is := st.before.Site, st.after
+func (a *attempt) describe() historyEntry {
+	was, is := a.before.Site, a.after
 	e := historyEntry{Title: is.DisplayName(), IPNS: is.IPNS, Account: is.Account}
 	switch {
 	case len(is.Versions) == 0:
@@ -21,20 +21,20 @@ func (st *attempt) describe() historyEntry {
 	case is.Gone != nil && was.Gone == nil:
 		e.Did = api.DidTakeDown
 		e.Undo = &undo{Gone: new(false)}
-	case is.Gone != nil && st.request.Content:
+	case is.Gone != nil && a.request.Content:
 		e.Did = api.DidTakeDown // allowing the content again would also bring the name back
-	case st.request.Preview:
+	case a.request.Preview:
 		e.Did = api.DidPreview
-		e.Cid = st.request.Cid
+		e.Cid = a.request.Cid
 	case was.Current().Target() != is.Current().Target():
-		st.describeVersion(&e)
+		a.describeVersion(&e)
 	case was.Gone != nil && is.Gone == nil:
 		e.Did = api.DidRestore
 		e.Undo = &undo{Gone: new(true), Content: was.Current().Denied}
-	case st.request.Gone != nil && hasDenied(was) && !hasDenied(is):
+	case a.request.Gone != nil && hasDenied(was) && !hasDenied(is):
 		e.Did = api.DidRestore // denying the content again would also take the name down
 	default:
-		st.describeSettings(&e)
+		a.describeSettings(&e)
 	}
 	if e.Undo != nil && was.SPA != is.SPA {
 		e.Undo.SPA = new(was.SPA)
@@ -47,8 +47,8 @@ func hasDenied(n keys.Site) bool {
 }
 
 // describeVersion describes an attempt that has changed the current version.
-func (st *attempt) describeVersion(e *historyEntry) {
-	was, is := st.before.Site, st.after
+func (a *attempt) describeVersion(e *historyEntry) {
+	was, is := a.before.Site, a.after
 	from, to := was.Current(), is.Current()
 	e.Cid = to.Cid
 	over := cmp.Or(to.Cid, to.Path)
@@ -61,7 +61,7 @@ func (st *attempt) describeVersion(e *historyEntry) {
 		return v.Preview && v.Cid == to.Cid
 	})
 	e.Did = api.DidReplace
-	if st.request.Return != "" && !wasPreview {
+	if a.request.Return != "" && !wasPreview {
 		e.Did = api.DidReturn
 	}
 	isKept := slices.ContainsFunc(is.Versions, func(v keys.SiteVersion) bool {
@@ -73,8 +73,8 @@ func (st *attempt) describeVersion(e *historyEntry) {
 }
 
 // describeSettings describes an attempt that shows visitors the same content as before.
-func (st *attempt) describeSettings(e *historyEntry) {
-	was, is := st.before.Site, st.after
+func (a *attempt) describeSettings(e *historyEntry) {
+	was, is := a.before.Site, a.after
 	switch {
 	case was.Account != is.Account:
 		e.Did = api.DidHandOver
@@ -82,13 +82,13 @@ func (st *attempt) describeSettings(e *historyEntry) {
 		if slices.ContainsFunc(was.Editors, isAccount(is.Account)) {
 			e.Undo.Share = is.Account
 		}
-	case st.request.Share != "" && !slices.Equal(was.Editors, is.Editors):
-		e.Did, e.Editor = api.DidShare, st.request.Share
+	case a.request.Share != "" && !slices.Equal(was.Editors, is.Editors):
+		e.Did, e.Editor = api.DidShare, a.request.Share
 		e.Undo = &undo{Unshare: e.Editor}
-	case st.request.Unshare != "" && !slices.Equal(was.Editors, is.Editors):
-		e.Did, e.Editor = api.DidUnshare, st.request.Unshare
+	case a.request.Unshare != "" && !slices.Equal(was.Editors, is.Editors):
+		e.Did, e.Editor = api.DidUnshare, a.request.Unshare
 		e.Undo = &undo{Share: e.Editor}
-	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
+	case a.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
 		e.Did = api.DidRename
 		e.Was = was.DisplayName()
 		e.Undo = &undo{Title: was.DisplayName()}
@@ -100,7 +100,7 @@ func (st *attempt) describeSettings(e *historyEntry) {
 		e.Undo = &undo{Hosts: new(append([]string{}, was.Hosts...))} // null would change nothing
 	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
 		e.Did = api.DidSet // expired versions cannot be restored
-	case st.copiesChanged:
+	case a.copiesChanged:
 		e.Did = api.DidSet
 	case was.SPA != is.SPA:
 		e.Did = api.DidSet

@@ -33,11 +33,11 @@ type ChangeOptions struct {
 	onlyIfUp bool // refuses the change if the name has been taken down or removed
 }
 
-func (s *Sites) addExtraOps(ctx context.Context, st *attempt) error {
-	if st.ExtraOps == nil {
+func (s *Sites) addExtraOps(ctx context.Context, a *attempt) error {
+	if a.ExtraOps == nil {
 		return nil
 	}
-	ops, err := st.ExtraOps(ctx, s.publicName(st.before.Site), s.publicName(st.after))
-	st.add(ops...)
+	ops, err := a.ExtraOps(ctx, s.publicName(a.before.Site), s.publicName(a.after))
+	a.add(ops...)
 	return err
 }

@@ -45,8 +45,8 @@ type statusRecorder struct {
 	status int
 }
 
-func (p *statusRecorder) Header() http.Header { return p.header }
+func (r *statusRecorder) Header() http.Header { return r.header }
 
-func (p *statusRecorder) WriteHeader(status int) { p.status = status }
+func (r *statusRecorder) WriteHeader(status int) { r.status = status }
 
-func (p *statusRecorder) Write(b []byte) (int, error) { return len(b), nil }
+func (r *statusRecorder) Write(b []byte) (int, error) { return len(b), nil }

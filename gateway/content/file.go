@@ -148,37 +148,37 @@ func (cr *contentRequest) setHeader(of http.Header) http.Header {
 
 // sendPart sends one part of a file. The header is held until the first bytes arrive. If a later
 // read fails, the server aborts the connection, because the declared length is not reached.
-func (cr *contentRequest) sendPart(a *hot.Response, p byteRange, status int, local bool) error {
+func (cr *contentRequest) sendPart(a *hot.Response, r byteRange, status int, local bool) error {
 	begun := false
 	write := func(piece []byte) error {
 		if !begun {
 			begun = true
 			h := cr.setHeader(nil)
-			switch whole := int64(len(piece)) == p.length; {
+			switch whole := int64(len(piece)) == r.length; {
 			case whole && local: // no timeout replaces such a response
 				httpserver.GatherHeader(cr.r, h, a.Header)
-			case whole && p.length <= smallResponse:
+			case whole && r.length <= smallResponse:
 				httpserver.Gather(cr.r)
 				fallthrough
 			default:
 				maps.Copy(h, a.Header)
 			}
 			if status == http.StatusPartialContent || a.Body != nil {
-				h["Content-Length"] = []string{strconv.FormatInt(p.length, 10)}
+				h["Content-Length"] = []string{strconv.FormatInt(r.length, 10)}
 			}
 			if status == http.StatusPartialContent {
-				h["Content-Range"] = []string{p.contentRange(a.Size)}
+				h["Content-Range"] = []string{r.contentRange(a.Size)}
 			}
 			cr.writeHeader(status)
 		}
 		_, err := cr.w.Write(piece)
 		return err
 	}
-	if cr.r.Method == http.MethodHead || p.length == 0 {
+	if cr.r.Method == http.MethodHead || r.length == 0 {
 		_ = write(nil) // an error means that the client has gone
 		return nil
 	}
-	err := cr.read(a, p, local, write)
+	err := cr.read(a, r, local, write)
 	if err != nil && !begun {
 		return unreadable(err)
 	}
@@ -187,13 +187,13 @@ func (cr *contentRequest) sendPart(a *hot.Response, p byteRange, status int, loc
 	return nil
 }
 
-func (cr *contentRequest) read(a *hot.Response, p byteRange, local bool,
+func (cr *contentRequest) read(a *hot.Response, r byteRange, local bool,
 	to func([]byte) error) error {
 	if a.Body != nil {
-		return to(a.Body[p.first:][:p.length])
+		return to(a.Body[r.first:][:r.length])
 	}
 	return cr.o.Cache.Read(cr.ctx,
-		hot.Part{Root: a.Root, Size: a.Size, From: p.first, Length: p.length, Local: local}, to)
+		hot.Part{Root: a.Root, Size: a.Size, From: r.first, Length: r.length, Local: local}, to)
 }
 
 // sendParts sends several ranges as multipart/byteranges.

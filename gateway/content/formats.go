@@ -64,18 +64,18 @@ func (cr *contentRequest) serveWithBoxo() error {
 	r.URL = &url.URL{Path: r.URL.Path, RawQuery: cr.query.Encode()}
 	r.Header = http.Header{"Accept": {cr.accept}}
 	cr.sent.body = bodyOf(cr.format)
-	f := &boxoWriter{cr: cr, header: make(http.Header)}
-	cr.boxoHandler.ServeHTTP(f, r)
-	f.WriteHeader(http.StatusOK)
-	if f.whole != nil {
-		return cr.send(&hot.Response{Header: f.header, Body: f.whole.Bytes(), Size: int64(f.whole.Len())},
+	w := &boxoWriter{cr: cr, header: make(http.Header)}
+	cr.boxoHandler.ServeHTTP(w, r)
+	w.WriteHeader(http.StatusOK)
+	if w.whole != nil {
+		return cr.send(&hot.Response{Header: w.header, Body: w.whole.Bytes(), Size: int64(w.whole.Len())},
 			false)
 	}
-	if text := f.header.Get("X-Stream-Error"); text != "" && f.body != nil {
+	if text := w.header.Get("X-Stream-Error"); text != "" && w.body != nil {
 		cr.sent.broken = true
 		limits.Abort(cr.ctx, http.StatusBadGateway, errors.New(text))
 	}
-	return f.err
+	return w.err
 }
 
 // boxoWriter receives the response of boxo's handler.
@@ -89,37 +89,37 @@ type boxoWriter struct {
 }
 
 // Header implements http.ResponseWriter.
-func (f *boxoWriter) Header() http.Header { return f.header }
+func (w *boxoWriter) Header() http.Header { return w.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (f *boxoWriter) WriteHeader(status int) {
-	cr := f.cr
-	h := f.header
-	if f.begun {
+func (w *boxoWriter) WriteHeader(status int) {
+	cr := w.cr
+	h := w.header
+	if w.begun {
 		if status == http.StatusInternalServerError { // boxo has recovered from a panic
 			h.Set("X-Stream-Error", "the handler failed")
 		}
 		return
 	}
-	f.begun = true
+	w.begun = true
 	if status == http.StatusOK {
-		f.complete()
+		w.complete()
 		var done bool
-		done, f.err = cr.checkConditions(h)
+		done, w.err = cr.checkConditions(h)
 		if done {
 			return
 		}
 		if size, ok := parseDigits(h.Get("Content-Length")); ok && size <= largestBlock &&
 			cr.r.Method == http.MethodGet && cr.r.Header["Range"] != nil {
-			f.whole = new(bytes.Buffer)
-			f.body = f.whole
+			w.whole = new(bytes.Buffer)
+			w.body = w.whole
 			return
 		}
 	}
 	maps.Copy(cr.w.Header(), h)
 	cr.writeHeader(status)
 	if cr.r.Method == http.MethodGet || status != http.StatusOK {
-		f.body = cr.w
+		w.body = cr.w
 	}
 }
 
@@ -127,9 +127,9 @@ func (f *boxoWriter) WriteHeader(status int) {
 const largestBlock = 4 << 20
 
 // complete gives a successful response the same kind of header as a file has.
-func (f *boxoWriter) complete() {
-	cr := f.cr
-	h := f.header
+func (w *boxoWriter) complete() {
+	cr := w.cr
+	h := w.header
 	if tag := h.Get("Etag"); !strings.HasSuffix(tag, `"`) { // an IPNS record's Etag is unquoted
 		h.Set("Etag", `"`+tag+`"`)
 	}
@@ -148,14 +148,14 @@ func (f *boxoWriter) complete() {
 }
 
 // Write implements io.Writer. Its error keeps boxo from building an unused archive.
-func (f *boxoWriter) Write(b []byte) (int, error) {
-	f.WriteHeader(http.StatusOK)
-	if f.body == nil {
+func (w *boxoWriter) Write(b []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	if w.body == nil {
 		return 0, http.ErrBodyNotAllowed
 	}
-	n, err := f.body.Write(b)
+	n, err := w.body.Write(b)
 	if err != nil {
-		f.cr.sent.broken = true
+		w.cr.sent.broken = true
 	}
 	return n, err
 }

@@ -71,25 +71,25 @@ func (cr *contentRequest) newResolution(address string, ttl time.Duration) (*res
 	if ttl <= 0 {
 		ttl = unknownTTL
 	}
-	n := &resolution{root: cr.root, aliases: []string{address},
+	r := &resolution{root: cr.root, aliases: []string{address},
 		cacheControl: fmt.Sprintf("public, max-age=%d", int(ttl.Seconds()))}
 	name, published, err := cr.o.Names.At(cr.ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	if published {
-		n.name, n.file, n.cacheControl = name, name.Files[cr.root[1]], CacheUntilChanged
-		n.aliases = append(n.aliases, name.Addresses...)
+		r.name, r.file, r.cacheControl = name, name.Files[cr.root[1]], CacheUntilChanged
+		r.aliases = append(r.aliases, name.Addresses...)
 	}
-	n.version = strings.Join(slices.Concat([]string{strings.Join(n.root, "/"), n.name.Title, n.file,
-		cr.tags.String()}, n.aliases[1:]), "\x00")
-	return n, nil
+	r.version = strings.Join(slices.Concat([]string{strings.Join(r.root, "/"), r.name.Title, r.file,
+		cr.tags.String()}, r.aliases[1:]), "\x00")
+	return r, nil
 }
 
 // useResolution applies a name's resolution to the request.
-func (cr *contentRequest) useResolution(n *resolution) {
-	cr.root, cr.name, cr.aliases, cr.version = n.root, n.name, n.aliases, n.version
-	cr.file, cr.cacheControl = n.file, n.cacheControl
+func (cr *contentRequest) useResolution(r *resolution) {
+	cr.root, cr.name, cr.aliases, cr.version = r.root, r.name, r.aliases, r.version
+	cr.file, cr.cacheControl = r.file, r.cacheControl
 }
 
 // markPreview keeps a preview out of search engines.
@@ -101,26 +101,26 @@ func (cr *contentRequest) markPreview() {
 
 // cacheResolution keeps a resolution for ServeCached, if only the cluster can change it. revision
 // was read before the name.
-func (cr *contentRequest) cacheResolution(n *resolution, revision uint64, ttl time.Duration) {
-	address := n.aliases[0]
+func (cr *contentRequest) cacheResolution(r *resolution, revision uint64, ttl time.Duration) {
+	address := r.aliases[0]
 	if known, ok := cr.resolutions.GetIfPresent(address); ok && known.isValidAt(revision) ||
 		!cr.o.Names.IsDirect(cr.ctx, address) {
 		return
 	}
-	if n.name.Title != "" { // a published version outlives its IPNS record
+	if r.name.Title != "" { // a published version outlives its IPNS record
 		ttl = resolutionTTL
 	}
-	cached := *n
+	cached := *r
 	cached.revision, cached.until = revision, time.Now().Add(min(ttl, resolutionTTL))
 	// These are substrings of the request's path, which would otherwise stay in memory.
 	address = strings.Clone(address)
-	cached.aliases = slices.Concat([]string{address}, n.aliases[1:])
-	cached.root = strings.Split(strings.Join(n.root, "/"), "/")
+	cached.aliases = slices.Concat([]string{address}, r.aliases[1:])
+	cached.root = strings.Split(strings.Join(r.root, "/"), "/")
 	cr.resolutions.Set(address, &cached)
 }
 
-func (n *resolution) isValidAt(revision uint64) bool {
-	return n.revision == revision && time.Until(n.until) > 0
+func (r *resolution) isValidAt(revision uint64) bool {
+	return r.revision == revision && time.Until(r.until) > 0
 }
 
 // cachedResolution returns the cached resolution of the name in a content path, or nil if there

@@ -16,9 +16,9 @@ const maxRanges = 64
 type byteRange struct{ first, length int64 }
 
 // contentRange returns the Content-Range header of the part.
-func (p byteRange) contentRange(size int64) string {
-	text := strconv.AppendInt(append(make([]byte, 0, 72), "bytes "...), p.first, 10)
-	text = strconv.AppendInt(append(text, '-'), p.first+p.length-1, 10)
+func (r byteRange) contentRange(size int64) string {
+	text := strconv.AppendInt(append(make([]byte, 0, 72), "bytes "...), r.first, 10)
+	text = strconv.AppendInt(append(text, '-'), r.first+r.length-1, 10)
 	return string(strconv.AppendInt(append(text, '/'), size, 10))
 }
 

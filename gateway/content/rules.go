@@ -85,9 +85,9 @@ func (cr *contentRequest) rule(hasFile bool) (website.Match, error) {
 type siteView struct{ cr *contentRequest }
 
 // Lookup implements website.Site. It mirrors the redirects of serveFound.
-func (l siteView) Lookup(path string) (hasFile bool, moved string) {
+func (v siteView) Lookup(path string) (hasFile bool, moved string) {
 	subpath := partsOf(path)
-	p, err := l.cr.find(subpath)
+	p, err := v.cr.find(subpath)
 	bare, hasSlash := strings.CutSuffix(path, "/")
 	switch {
 	case err != nil:
@@ -96,15 +96,15 @@ func (l siteView) Lookup(path string) (hasFile bool, moved string) {
 	case !hasSlash && p.Kind == hot.Directory:
 		moved = path + "/"
 	}
-	return !l.cr.isMissingFile(p, err), moved
+	return !v.cr.isMissingFile(p, err), moved
 }
 
 // IsSameSite implements website.Site. The gateway redirects between a domain and its www alias,
 // unless the name has both.
-func (l siteView) IsSameSite(host string) bool {
-	here := l.cr.path.Segments()[1]
+func (v siteView) IsSameSite(host string) bool {
+	here := v.cr.path.Segments()[1]
 	host = strings.ToLower(host)
 	isWWWAlias := host == "www."+here || here == "www."+host
-	return l.cr.origin.OwnHost != "" &&
-		(host == here || isWWWAlias && !slices.Contains(l.cr.name.Addresses, host))
+	return v.cr.origin.OwnHost != "" &&
+		(host == here || isWWWAlias && !slices.Contains(v.cr.name.Addresses, host))
 }

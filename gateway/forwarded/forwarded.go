@@ -74,11 +74,11 @@ func New(o Options, log *slog.Logger, next http.Handler) http.Handler {
 }
 
 func (o Options) middleware() middleware {
-	l := middleware{Options: o, trusts: make(map[string]bool)}
+	m := middleware{Options: o, trusts: make(map[string]bool)}
 	for _, name := range o.Headers {
-		l.trusts[http.CanonicalHeaderKey(name)] = true
+		m.trusts[http.CanonicalHeaderKey(name)] = true
 	}
-	return l
+	return m
 }
 
 type middleware struct {
@@ -90,41 +90,41 @@ type middleware struct {
 }
 
 // ServeHTTP implements http.Handler.
-func (l middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (m middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	taken := stripHeaders(r.Header)
 	if r.TLS != nil { // later steps know the scheme only by this header
 		r.Header.Set(Proto, "https")
 	}
 	if taken != nil {
-		l.apply(r, taken)
+		m.apply(r, taken)
 	}
-	l.next.ServeHTTP(w, r)
+	m.next.ServeHTTP(w, r)
 }
 
 // apply applies the forwarding headers of a request as far as they are trusted.
-func (l middleware) apply(r *http.Request, taken http.Header) {
-	sender := l.Client(r)
+func (m middleware) apply(r *http.Request, taken http.Header) {
+	sender := m.Client(r)
 	if !sender.Proxy {
 		if taken[Proto] != nil || taken[Host] != nil || taken[Standard] != nil {
-			l.warned[0].Do(func() {
-				l.log.Warn("ignoring X-Forwarded headers; if the sender is your balancer, add it to "+
+			m.warned[0].Do(func() {
+				m.log.Warn("ignoring X-Forwarded headers; if the sender is your balancer, add it to "+
 					"gateway.trusted_proxies", "sender", sender.Addr)
 			})
 		}
 		return
 	}
-	sent := l.read(taken)
+	sent := m.read(taken)
 	for _, h := range [][2]string{{Host, sent.host}, {Proto, sent.proto}} {
 		if h[1] != "" {
 			r.Header.Set(h[0], h[1])
-		} else if taken[h[0]] != nil && !l.trusts[h[0]] && taken.Get(h[0]) != r.Host {
-			l.warned[1].Do(func() {
-				l.log.Warn("ignoring a header of a trusted proxy; if the proxy sets it itself, add it to "+
+		} else if taken[h[0]] != nil && !m.trusts[h[0]] && taken.Get(h[0]) != r.Host {
+			m.warned[1].Do(func() {
+				m.log.Warn("ignoring a header of a trusted proxy; if the proxy sets it itself, add it to "+
 					"gateway.trusted_headers", "header", h[0], "sender", sender.Addr)
 			})
 		}
 	}
-	r.RemoteAddr = netip.AddrPortFrom(l.origin(sender.Addr, sent.hops), 0).String()
+	r.RemoteAddr = netip.AddrPortFrom(m.origin(sender.Addr, sent.hops), 0).String()
 }
 
 // stripHeaders removes and returns the forwarding headers, including those that other proxies use
@@ -152,14 +152,14 @@ func (o Options) IsProxy(a netip.Addr) bool {
 // origin returns the first hop from the end that is not a proxy. The proxy at addr has added the
 // last hop itself; hops before the first non-proxy hop cannot be trusted. At an invalid hop it
 // returns the proxy that added that hop.
-func (l middleware) origin(addr netip.Addr, hops []string) netip.Addr {
+func (m middleware) origin(addr netip.Addr, hops []string) netip.Addr {
 	for _, hop := range slices.Backward(hops) {
 		next, ok := parseHop(hop)
 		if !ok {
 			break
 		}
 		addr = next
-		if !l.IsProxy(addr) {
+		if !m.IsProxy(addr) {
 			break
 		}
 	}

@@ -13,18 +13,18 @@ type proxyHeaders struct {
 }
 
 // read reads the headers that the proxies are trusted to set. The standard header has precedence.
-func (l middleware) read(h http.Header) proxyHeaders {
+func (m middleware) read(h http.Header) proxyHeaders {
 	var c proxyHeaders
-	if l.trusts[For] {
+	if m.trusts[For] {
 		c.hops = elements(h[For])
 	}
-	if l.trusts[Host] {
+	if m.trusts[Host] {
 		c.host = last(elements(h[Host]))
 	}
-	if l.trusts[Proto] {
+	if m.trusts[Proto] {
 		c.proto = last(elements(h[Proto]))
 	}
-	if l.trusts[Standard] {
+	if m.trusts[Standard] {
 		c.readStandard(elements(h[Standard]))
 	}
 	if !isHost(c.host) {
@@ -38,11 +38,11 @@ func (l middleware) read(h http.Header) proxyHeaders {
 }
 
 // readStandard reads the elements of RFC 7239, such as for="[2001:db8::1]:80";proto=https.
-func (c *proxyHeaders) readStandard(list []string) {
+func (h *proxyHeaders) readStandard(list []string) {
 	if len(list) == 0 {
 		return
 	}
-	c.hops = nil
+	h.hops = nil
 	for _, element := range list {
 		hop := ""
 		for pair := range strings.SplitSeq(element, ";") {
@@ -52,12 +52,12 @@ func (c *proxyHeaders) readStandard(list []string) {
 			case "for":
 				hop = value
 			case "host":
-				c.host = value
+				h.host = value
 			case "proto":
-				c.proto = value
+				h.proto = value
 			}
 		}
-		c.hops = append(c.hops, hop)
+		h.hops = append(h.hops, hop)
 	}
 }
 

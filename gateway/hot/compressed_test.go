@@ -26,40 +26,40 @@ type texts struct {
 }
 
 func newTexts(t *testing.T, memory int64) *texts {
-	s := &texts{stored: make(map[cid.Cid]blocks.Block)}
+	ts := &texts{stored: make(map[cid.Cid]blocks.Block)}
 	background := limits.NewBackground()
 	t.Cleanup(background.Close)
 	get := func(ctx context.Context, id cid.Cid) (blocks.Block, error) {
-		if s.arrived != nil {
+		if ts.arrived != nil {
 			select {
-			case <-s.arrived:
+			case <-ts.arrived:
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			}
 		}
-		if b := s.stored[id]; b != nil {
+		if b := ts.stored[id]; b != nil {
 			return b, nil
 		}
 		return nil, errors.New("denied")
 	}
-	s.Cache = New(Options{Fetch: get, Local: get, Memory: memory, Background: background,
-		Generation: func() uint64 { return s.generation }})
-	return s
+	ts.Cache = New(Options{Fetch: get, Local: get, Memory: memory, Background: background,
+		Generation: func() uint64 { return ts.generation }})
+	return ts
 }
 
 // add stores a text that compresses to about this size.
-func (s *texts) add(size int) Compression {
+func (ts *texts) add(size int) Compression {
 	noise := make([]byte, size)
 	_, _ = rand.Read(noise)
 	// Without any repetition, gzip stores a text as it is.
 	b := merkledag.NewRawNode(hex.AppendEncode(make([]byte, 64), noise))
-	s.stored[b.Cid()] = b
+	ts.stored[b.Cid()] = b
 	return Compression{Coding: coding.Gzip, File: b.Cid()}
 }
 
 // finished returns a copy, however long the machine takes for it.
-func (s *texts) finished(t *testing.T, k Compression) []byte {
-	body, p := s.startCopy(t.Context(), k)
+func (ts *texts) finished(t *testing.T, k Compression) []byte {
+	body, p := ts.startCopy(t.Context(), k)
 	if p == nil {
 		return body
 	}

@@ -36,15 +36,15 @@ type remoteBlocks struct {
 	most    atomic.Int64 // most concurrent fetches
 }
 
-func (e *remoteBlocks) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	e.asked.Add(1)
-	now := e.running.Add(1)
-	defer e.running.Add(-1)
-	for most := e.most.Load(); now > most && !e.most.CompareAndSwap(most, now); most = e.most.Load() {
+func (b *remoteBlocks) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	b.asked.Add(1)
+	now := b.running.Add(1)
+	defer b.running.Add(-1)
+	for most := b.most.Load(); now > most && !b.most.CompareAndSwap(most, now); most = b.most.Load() {
 	}
 	select {
-	case <-time.After(e.delay):
-		return e.inner.GetBlock(ctx, c)
+	case <-time.After(b.delay):
+		return b.inner.GetBlock(ctx, c)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -64,75 +64,75 @@ type limiter struct {
 }
 
 // ServeHTTP implements http.Handler.
-func (k *limiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (l *limiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, state := retrieval.ContextWithState(r.Context())
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	if k.MaxRequestDuration > 0 {
+	if l.MaxRequestDuration > 0 {
 		var stop context.CancelFunc
-		ctx, stop = context.WithTimeoutCause(ctx, k.MaxRequestDuration, k.overdue)
+		ctx, stop = context.WithTimeoutCause(ctx, l.MaxRequestDuration, l.overdue)
 		defer stop()
 	}
-	j := &job{ResponseWriter: w, limiter: k, ctx: ctx, cancel: end,
-		yielder: yielder{cpu: k.cpu}}
+	j := &job{ResponseWriter: w, limiter: l, ctx: ctx, cancel: end,
+		yielder: yielder{cpu: l.cpu}}
 	j.since.Store(time.Now().UnixNano())
-	j.slot = k.takeSlot(r, j)
+	j.slot = l.takeSlot(r, j)
 	if j.slot == nil {
-		k.refuse(w, k.full)
+		l.refuse(w, l.full)
 		return
 	}
-	defer k.slots.release(j.slot)
-	defer context.AfterFunc(k.Stop, func() {
+	defer l.slots.release(j.slot)
+	defer context.AfterFunc(l.Stop, func() {
 		if !j.begun.Load() {
-			end(k.stopped)
+			end(l.stopped)
 		}
 	})()
-	if k.RetrievalTimeout > 0 {
-		j.timer = time.AfterFunc(k.RetrievalTimeout, func() {
+	if l.RetrievalTimeout > 0 {
+		j.timer = time.AfterFunc(l.RetrievalTimeout, func() {
 			end(&refusal{kind: KindStalled, status: http.StatusGatewayTimeout,
-				reason: fmt.Sprintf("Nothing of this content came within %s: %s", k.RetrievalTimeout,
+				reason: fmt.Sprintf("Nothing of this content came within %s: %s", l.RetrievalTimeout,
 					state.Summary())})
 		})
 		defer j.timer.Stop()
 	}
-	k.next.ServeHTTP(j, r.WithContext(context.WithValue(ctx, jobKey{}, j)))
-	k.finish(j, r)
+	l.next.ServeHTTP(j, r.WithContext(context.WithValue(ctx, jobKey{}, j)))
+	l.finish(j, r)
 }
 
 // takeSlot waits for a while if all slots are taken. The wait is random: requests that are refused
 // together would return together, and all others, even for content in memory, would wait behind
 // them.
-func (k *limiter) takeSlot(r *http.Request, j *job) *slot {
-	client, _ := k.Client(r)
-	if mine := k.slots.take(client, j.preempt, k.preempted); mine != nil {
+func (l *limiter) takeSlot(r *http.Request, j *job) *slot {
+	client, _ := l.Client(r)
+	if mine := l.slots.take(client, j.preempt, l.preempted); mine != nil {
 		return mine
 	}
-	longest := min(queueTime+queuePerSlot*time.Duration(k.slots.heldBy(client)), maxQueueTime)
+	longest := min(queueTime+queuePerSlot*time.Duration(l.slots.heldBy(client)), maxQueueTime)
 	select {
 	case <-time.After(rand.N(longest)):
-	case <-k.Stop.Done():
+	case <-l.Stop.Done():
 	case <-j.ctx.Done():
 	}
-	return k.slots.take(client, j.preempt, k.preempted)
+	return l.slots.take(client, j.preempt, l.preempted)
 }
 
 // finish sends the rest of a response. If this package cancelled the request, the client gets the
 // reason. If the response has begun, it is aborted instead.
-func (k *limiter) finish(j *job, r *http.Request) {
+func (l *limiter) finish(j *job, r *http.Request) {
 	why := j.cancelCause()
 	if why == nil && r.Context().Err() == nil && j.isIncomplete(r.Method) {
-		why = k.broken
+		why = l.broken
 	}
 	switch {
 	case why == nil:
 		_ = j.begin() // an error means that the client has gone
 	case j.begun.Load():
-		k.OnRefusal(why.kind)
+		l.OnRefusal(why.kind)
 		// Without the flush, a client may assume that the connection was closed before its request.
 		_ = http.NewResponseController(j.ResponseWriter).Flush()
 		panic(http.ErrAbortHandler) // makes the server abort the connection or its stream
 	default:
 		j.renewDeadline()
-		k.refuse(j.ResponseWriter, why)
+		l.refuse(j.ResponseWriter, why)
 	}
 }

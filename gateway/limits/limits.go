@@ -92,4 +92,4 @@ type refusal struct {
 }
 
 // Error implements error.
-func (f *refusal) Error() string { return f.reason }
+func (r *refusal) Error() string { return r.reason }

@@ -79,11 +79,11 @@ func (o *Options) Prefetch(r *http.Request, key string,
 	})
 }
 
-func (t *Prefetcher) finish(key string, s *slot) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.running, key)
-	t.slots.release(s)
+func (p *Prefetcher) finish(key string, s *slot) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.running, key)
+	p.slots.release(s)
 }
 
 // discardWriter is a response that is only counted.
@@ -96,18 +96,18 @@ type discardWriter struct {
 }
 
 // Header implements http.ResponseWriter.
-func (u *discardWriter) Header() http.Header { return u.header }
+func (w *discardWriter) Header() http.Header { return w.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (u *discardWriter) WriteHeader(int) {}
+func (w *discardWriter) WriteHeader(int) {}
 
 // Write implements http.ResponseWriter.
-func (u *discardWriter) Write(b []byte) (int, error) {
-	if u.left -= len(b); u.left < 0 {
-		u.end()
+func (w *discardWriter) Write(b []byte) (int, error) {
+	if w.left -= len(b); w.left < 0 {
+		w.end()
 		return 0, http.ErrContentLength
 	}
-	u.slot.touch()
-	u.idle.Reset(prefetchIdleTimeout)
+	w.slot.touch()
+	w.idle.Reset(prefetchIdleTimeout)
 	return len(b), nil
 }

@@ -21,25 +21,25 @@ type prefetchRig struct {
 
 func newPrefetchRig(t *testing.T) *prefetchRig {
 	background := NewBackground()
-	o := &prefetchRig{Options: unlimited()}
-	o.Prefetcher = NewPrefetcher(background)
+	p := &prefetchRig{Options: unlimited()}
+	p.Prefetcher = NewPrefetcher(background)
 	t.Cleanup(func() {
-		if background.Close(); o.running.Load() != 0 {
+		if background.Close(); p.running.Load() != 0 {
 			t.Error("a fetch has outlasted Close")
 		}
 	})
-	return o
+	return p
 }
 
 // start offers a fetch that gets some bytes each second, and reports whether it has started.
-func (o *prefetchRig) start(client int, key string, bytes int) bool {
+func (p *prefetchRig) start(client int, key string, bytes int) bool {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("From", fmt.Sprint("192.0.2.", client))
 	var started atomic.Bool
-	o.Prefetch(r, key, func(ctx context.Context, w http.ResponseWriter) {
+	p.Prefetch(r, key, func(ctx context.Context, w http.ResponseWriter) {
 		started.Store(true)
-		o.running.Add(1)
-		defer o.running.Add(-1)
+		p.running.Add(1)
+		defer p.running.Add(-1)
 		for piece := make([]byte, bytes); syncs.Sleep(ctx, time.Second); {
 			if bytes > 0 {
 				_, _ = w.Write(piece)

@@ -49,11 +49,11 @@ const (
 // slotOwner counts the concurrency slots that one client holds.
 type slotOwner struct{ slots int }
 
-func (h *slotOwner) count() int {
-	if h == nil {
+func (o *slotOwner) count() int {
+	if o == nil {
 		return 0
 	}
-	return h.slots
+	return o.slots
 }
 
 // slot is one running request's share of the concurrency limit.

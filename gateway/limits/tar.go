@@ -22,8 +22,8 @@ type boundedDir struct {
 }
 
 // Entries implements files.Directory.
-func (s boundedDir) Entries() files.DirIterator {
-	return &boundedEntries{DirIterator: s.Directory.Entries(), dir: s}
+func (d boundedDir) Entries() files.DirIterator {
+	return &boundedEntries{DirIterator: d.Directory.Entries(), dir: d}
 }
 
 type boundedEntries struct {

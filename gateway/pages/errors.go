@@ -50,19 +50,19 @@ func Explain(w http.ResponseWriter, cause *Cause) {
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (h *errorInterceptor) WriteHeader(status int) {
-	if !h.begun && status >= 300 {
-		cachetag.Ensure(h.Header(), h.r, status)
+func (e *errorInterceptor) WriteHeader(status int) {
+	if !e.begun && status >= 300 {
+		cachetag.Ensure(e.Header(), e.r, status)
 	}
-	if !h.begun && status >= 400 && isPlainText(h.Header()) {
-		h.begun = true
-		h.status = status
+	if !e.begun && status >= 400 && isPlainText(e.Header()) {
+		e.begun = true
+		e.status = status
 	}
-	if h.status != 0 {
+	if e.status != 0 {
 		return
 	}
-	h.begun = h.begun || status >= 200
-	h.ResponseWriter.WriteHeader(status)
+	e.begun = e.begun || status >= 200
+	e.ResponseWriter.WriteHeader(status)
 }
 
 func isPlainText(h http.Header) bool {
@@ -71,25 +71,25 @@ func isPlainText(h http.Header) bool {
 }
 
 // Write implements io.Writer.
-func (h *errorInterceptor) Write(body []byte) (int, error) {
-	if h.status == 0 {
-		h.begun = true
-		return h.ResponseWriter.Write(body)
+func (e *errorInterceptor) Write(body []byte) (int, error) {
+	if e.status == 0 {
+		e.begun = true
+		return e.ResponseWriter.Write(body)
 	}
-	h.message.Write(body[:min(len(body), maxMessage-h.message.Len())])
+	e.message.Write(body[:min(len(body), maxMessage-e.message.Len())])
 	return len(body), nil
 }
 
 // Flush implements http.Flusher.
-func (h *errorInterceptor) Flush() {
-	if h.status == 0 {
-		h.begun = true
-		_ = http.NewResponseController(h.ResponseWriter).Flush() // fails only without support for it
+func (e *errorInterceptor) Flush() {
+	if e.status == 0 {
+		e.begun = true
+		_ = http.NewResponseController(e.ResponseWriter).Flush() // fails only without support for it
 	}
 }
 
 // Unwrap lets http.ResponseController set deadlines.
-func (h *errorInterceptor) Unwrap() http.ResponseWriter { return h.ResponseWriter }
+func (e *errorInterceptor) Unwrap() http.ResponseWriter { return e.ResponseWriter }
 
 // isFailure reports whether an error is the gateway's fault. After a client has disconnected, its
 // request may end with any status.

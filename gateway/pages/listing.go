@@ -32,11 +32,11 @@ type Location struct {
 }
 
 // Gateway returns the prefix of links to other content.
-func (p Location) Gateway() string {
-	if p.Host == "" {
+func (l Location) Gateway() string {
+	if l.Host == "" {
 		return ""
 	}
-	return "//" + p.Host
+	return "//" + l.Host
 }
 
 // Listing is one page of a directory.

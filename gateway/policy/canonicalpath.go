@@ -50,28 +50,28 @@ func targetOf(namespace string, c cid.Cid, root string) string {
 }
 
 // newCanonicalPath parses a path. ok is false for an invalid path, which a later handler reports.
-func newCanonicalPath(p path.Path) (s *canonicalPath, ok bool) {
+func newCanonicalPath(p path.Path) (c *canonicalPath, ok bool) {
 	segments := p.Segments()
 	if len(segments) < 2 {
 		return nil, false
 	}
-	s = &canonicalPath{namespace: segments[0], subpath: segments[2:]}
-	s.cid, s.root, ok = rootOf(s.namespace, segments[1])
+	c = &canonicalPath{namespace: segments[0], subpath: segments[2:]}
+	c.cid, c.root, ok = rootOf(c.namespace, segments[1])
 	if !ok {
 		return nil, false
 	}
-	return s, true
+	return c, true
 }
 
 // prefixes yields the paths that a rule may name: the path itself and its root, and if deep is set
 // all paths between them.
-func (s *canonicalPath) prefixes(deep bool) iter.Seq[path.Path] {
+func (c *canonicalPath) prefixes(deep bool) iter.Seq[path.Path] {
 	return func(yield func(path.Path) bool) {
-		for n := len(s.subpath); n >= 0; n-- {
-			if !deep && n != len(s.subpath) && n != 0 {
+		for n := len(c.subpath); n >= 0; n-- {
+			if !deep && n != len(c.subpath) && n != 0 {
 				continue
 			}
-			p, err := path.NewPathFromSegments(append([]string{s.namespace, s.root}, s.subpath[:n]...)...)
+			p, err := path.NewPathFromSegments(append([]string{c.namespace, c.root}, c.subpath[:n]...)...)
 			if err == nil && !yield(p) {
 				return
 			}
@@ -80,13 +80,13 @@ func (s *canonicalPath) prefixes(deep bool) iter.Seq[path.Path] {
 }
 
 // digests returns the hashes of the path and of its root. The first call computes them.
-func (s *canonicalPath) digests() []digest {
-	if s.hashed != nil {
-		return s.hashed
+func (c *canonicalPath) digests() []digest {
+	if c.hashed != nil {
+		return c.hashed
 	}
-	s.hashed = digestsOf(s.cid, s.root, "")
-	if len(s.subpath) > 0 {
-		s.hashed = append(s.hashed, digestsOf(s.cid, s.root, strings.Join(s.subpath, "/"))...)
+	c.hashed = digestsOf(c.cid, c.root, "")
+	if len(c.subpath) > 0 {
+		c.hashed = append(c.hashed, digestsOf(c.cid, c.root, strings.Join(c.subpath, "/"))...)
 	}
-	return s.hashed
+	return c.hashed
 }

@@ -49,8 +49,8 @@ func (p *Policy) request(text string) Result {
 }
 
 // Message returns the public text of a refusal.
-func (v Result) Message() string {
-	if v.Status == http.StatusUnavailableForLegalReasons {
+func (r Result) Message() string {
+	if r.Status == http.StatusUnavailableForLegalReasons {
 		return "This content is not available from this gateway for legal reasons."
 	}
 	return "This content is not available from this gateway: its operators do not serve it."
@@ -67,10 +67,10 @@ type Denied struct {
 func (d *Denied) Error() string { return d.What + " is blocked and cannot be provided" }
 
 // refuse returns the error for a result, or nil if it denies nothing.
-func (p *Policy) refuse(what string, v Result) error {
-	if !v.Denied {
+func (p *Policy) refuse(what string, r Result) error {
+	if !r.Denied {
 		return nil
 	}
 	p.refusals.Add(1)
-	return boxo.NewErrorStatusCode(&Denied{What: what, Result: v}, v.Status)
+	return boxo.NewErrorStatusCode(&Denied{What: what, Result: r}, r.Status)
 }

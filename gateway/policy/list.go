@@ -63,23 +63,23 @@ func plainHash(line []byte) (d digest, ok bool) {
 }
 
 // path returns the list's result for a path. ok is false if the list has no rule for it.
-func (l *list) path(s *canonicalPath) (v Result, ok bool) {
-	for p := range s.prefixes(l.recursive) {
-		if v, ok := l.prefix(s, p); ok {
+func (l *list) path(c *canonicalPath) (r Result, ok bool) {
+	for p := range c.prefixes(l.recursive) {
+		if v, ok := l.prefix(c, p); ok {
 			return v, true
 		}
 	}
-	return l.matchHashes(s)
+	return l.matchHashes(c)
 }
 
 // prefix returns the list's result for a path that a rule may name. Rules for any root come first,
 // as in nopfs.
-func (l *list) prefix(s *canonicalPath, p path.Path) (v Result, ok bool) {
+func (l *list) prefix(c *canonicalPath, p path.Path) (v Result, ok bool) {
 	subpath := strings.Join(p.Segments()[2:], "/")
 	if r, ok := l.indexed.find(anyRoot, subpath); ok && subpath != "" {
 		return l.ruleResult(r), true
 	}
-	if r, ok := l.indexed.find(targetOf(s.namespace, s.cid, s.root), subpath); ok {
+	if r, ok := l.indexed.find(targetOf(c.namespace, c.cid, c.root), subpath); ok {
 		return l.ruleResult(r), true
 	}
 	if l.rules != nil {
@@ -89,16 +89,16 @@ func (l *list) prefix(s *canonicalPath, p path.Path) (v Result, ok bool) {
 }
 
 // block returns the list's result for a block.
-func (l *list) block(s *canonicalPath) (v Result, ok bool) {
-	if r, ok := l.indexed.find(string(s.cid.Hash()), ""); ok {
+func (l *list) block(c *canonicalPath) (v Result, ok bool) {
+	if r, ok := l.indexed.find(string(c.cid.Hash()), ""); ok {
 		return l.ruleResult(r), true
 	}
 	if l.rules != nil {
-		if v, ok := l.nopfsResult(l.rules.IsCidBlocked(s.cid)); ok {
+		if v, ok := l.nopfsResult(l.rules.IsCidBlocked(c.cid)); ok {
 			return v, true
 		}
 	}
-	return l.matchHashes(s)
+	return l.matchHashes(c)
 }
 
 func (l *list) ruleResult(r rule) Result {
@@ -108,7 +108,7 @@ func (l *list) ruleResult(r rule) Result {
 	return Result{Denied: true, Status: cmp.Or(r.status, l.status), List: l.name, Rule: r.text}
 }
 
-func (l *list) nopfsResult(response nopfs.StatusResponse) (v Result, ok bool) {
+func (l *list) nopfsResult(response nopfs.StatusResponse) (r Result, ok bool) {
 	switch response.Status {
 	case nopfs.StatusBlocked:
 		text := response.Entry.RawValue
@@ -116,20 +116,20 @@ func (l *list) nopfsResult(response nopfs.StatusResponse) (v Result, ok bool) {
 	case nopfs.StatusAllowed:
 		return Result{}, true
 	}
-	return v, false
+	return r, false
 }
 
-func (l *list) matchHashes(s *canonicalPath) (v Result, ok bool) {
+func (l *list) matchHashes(c *canonicalPath) (r Result, ok bool) {
 	if len(l.hashes) == 0 {
-		return v, false
+		return r, false
 	}
-	for _, d := range s.digests() {
+	for _, d := range c.digests() {
 		if l.hashes.has(d) {
 			return Result{Denied: true, Status: l.status, List: l.name,
 				Rule: "//" + hex.EncodeToString(d[:])}, true
 		}
 	}
-	return v, false
+	return r, false
 }
 
 // digest is the SHA-256 of a rule's target.

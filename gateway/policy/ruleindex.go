@@ -111,57 +111,57 @@ func isEmptyContent(sum []byte) bool {
 }
 
 // add adds the rule at a position of the text.
-func (n *ruleIndex) add(line []byte, position int) error {
+func (x *ruleIndex) add(line []byte, position int) error {
 	hash := uint64(0)
 	if sum, ok := plainCID(line); ok && !isEmptyContent(sum[:]) {
-		hash = maphash.Bytes(n.seed, sum[:])
+		hash = maphash.Bytes(x.seed, sum[:])
 	} else {
 		r, err := parseRule(line)
 		if err != nil {
 			return err
 		}
-		hash = maphash.String(n.seed, r.target)
+		hash = maphash.String(x.seed, r.target)
 	}
-	if n.index == nil { // most lists have rules of one length, and of a CID at least
-		n.index = make([]uint64, 0, (len(n.text)-position)/max(len(line)+1, sumBytes)+1)
+	if x.index == nil { // most lists have rules of one length, and of a CID at least
+		x.index = make([]uint64, 0, (len(x.text)-position)/max(len(line)+1, sumBytes)+1)
 	}
-	n.index = append(n.index, hash>>33<<32|uint64(position))
-	n.used += len(line) + 1
+	x.index = append(x.index, hash>>33<<32|uint64(position))
+	x.used += len(line) + 1
 	return nil
 }
 
 // finish completes the index. It copies the rules if they are a small part of the text.
-func (n *ruleIndex) finish() {
-	slices.Sort(n.index)
-	if cap(n.index) > 2*len(n.index) {
-		n.index = slices.Clone(n.index)
+func (x *ruleIndex) finish() {
+	slices.Sort(x.index)
+	if cap(x.index) > 2*len(x.index) {
+		x.index = slices.Clone(x.index)
 	}
-	if n.used > len(n.text)/2 {
+	if x.used > len(x.text)/2 {
 		return
 	}
-	text := make([]byte, 0, n.used)
-	for i, entry := range n.index {
-		n.index[i] = entry>>32<<32 | uint64(len(text))
-		text = append(append(text, n.line(entry)...), '\n')
+	text := make([]byte, 0, x.used)
+	for i, entry := range x.index {
+		x.index[i] = entry>>32<<32 | uint64(len(text))
+		text = append(append(text, x.line(entry)...), '\n')
 	}
-	n.text = text
+	x.text = text
 }
 
 // line returns the rule for an index entry.
-func (n *ruleIndex) line(entry uint64) []byte {
-	line, _, _ := bytes.Cut(n.text[uint32(entry):], []byte("\n"))
+func (x *ruleIndex) line(entry uint64) []byte {
+	line, _, _ := bytes.Cut(x.text[uint32(entry):], []byte("\n"))
 	return bytes.TrimSpace(line)
 }
 
 // find returns the last rule that matches a path below a target.
-func (n *ruleIndex) find(target, subpath string) (r rule, ok bool) {
-	if len(n.index) == 0 {
+func (x *ruleIndex) find(target, subpath string) (r rule, ok bool) {
+	if len(x.index) == 0 {
 		return r, false
 	}
-	hash := maphash.String(n.seed, target) >> 33
-	at, _ := slices.BinarySearch(n.index, (hash+1)<<32)
-	for at--; at >= 0 && n.index[at]>>32 == hash; at-- {
-		r, err := parseRule(n.line(n.index[at]))
+	hash := maphash.String(x.seed, target) >> 33
+	at, _ := slices.BinarySearch(x.index, (hash+1)<<32)
+	for at--; at >= 0 && x.index[at]>>32 == hash; at-- {
+		r, err := parseRule(x.line(x.index[at]))
 		if err == nil && r.target == target && r.matches(subpath) {
 			return r, true
 		}

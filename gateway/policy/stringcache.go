@@ -20,18 +20,18 @@ type stringCache struct {
 	slots [cacheSlots]atomic.Pointer[string]
 }
 
-func (r *stringCache) slot(text string) *atomic.Pointer[string] {
-	r.once.Do(func() { r.seed = maphash.MakeSeed() })
-	return &r.slots[maphash.String(r.seed, text)%cacheSlots]
+func (c *stringCache) slot(text string) *atomic.Pointer[string] {
+	c.once.Do(func() { c.seed = maphash.MakeSeed() })
+	return &c.slots[maphash.String(c.seed, text)%cacheSlots]
 }
 
-func (r *stringCache) has(text string) bool {
-	known := r.slot(text).Load()
+func (c *stringCache) has(text string) bool {
+	known := c.slot(text).Load()
 	return known != nil && *known == text
 }
 
-func (r *stringCache) add(text string) {
+func (c *stringCache) add(text string) {
 	if len(text) <= maxCachedLength {
-		r.slot(text).Store(&text)
+		c.slot(text).Store(&text)
 	}
 }

@@ -46,40 +46,40 @@ func newQueueingFS(below vfs.FS, log logger) *queueingFS {
 
 // do makes a change, now or when there is space. Before a change is queued, do calls copyData,
 // which copies any data that the caller may reuse.
-func (d *queueingFS) do(change func() error, copyData func()) error {
-	d.mu.RLock()
-	if len(d.queued) == 0 {
+func (q *queueingFS) do(change func() error, copyData func()) error {
+	q.mu.RLock()
+	if len(q.queued) == 0 {
 		err := change()
 		if !isUnwritable(err) {
-			d.mu.RUnlock()
+			q.mu.RUnlock()
 			return err
 		}
 	}
-	d.mu.RUnlock()
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	q.mu.RUnlock()
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	copyData()
-	if len(d.queued) == 0 {
-		d.log.log.Error("disk is full or read-only; changes wait in memory")
-		d.retries.Go(d.retry)
+	if len(q.queued) == 0 {
+		q.log.log.Error("disk is full or read-only; changes wait in memory")
+		q.retries.Go(q.retry)
 	}
-	d.queued = append(d.queued, change)
+	q.queued = append(q.queued, change)
 	return nil
 }
 
 // retry runs until the queue is empty, or the database is closed.
-func (d *queueingFS) retry() {
+func (q *queueingFS) retry() {
 	tick := time.NewTicker(retryEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			if d.flushQueue() {
+			if q.flushQueue() {
 				return
 			}
-		case <-d.closing:
-			if !d.flushQueue() {
-				d.log.log.Error("disk is full or read-only; the latest changes are not saved, and the " +
+		case <-q.closing:
+			if !q.flushQueue() {
+				q.log.log.Error("disk is full or read-only; the latest changes are not saved, and the " +
 					"next start recovers them")
 			}
 			return
@@ -88,35 +88,35 @@ func (d *queueingFS) retry() {
 }
 
 // flushQueue applies the queued changes, and reports whether none is left.
-func (d *queueingFS) flushQueue() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for len(d.queued) > 0 {
-		err := d.queued[0]()
+func (q *queueingFS) flushQueue() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for len(q.queued) > 0 {
+		err := q.queued[0]()
 		if isUnwritable(err) {
 			return false
 		}
 		if err != nil {
-			d.log.Fatalf("write late changes: %v", err)
+			q.log.Fatalf("write late changes: %v", err)
 		}
-		d.queued = d.queued[1:]
+		q.queued = q.queued[1:]
 	}
-	d.queued = nil
-	d.buffered = 0
-	clear(d.tables) // open ones keep their copies
-	d.log.log.Info("disk takes writes again; all changes are saved")
+	q.queued = nil
+	q.buffered = 0
+	clear(q.tables) // open ones keep their copies
+	q.log.log.Info("disk takes writes again; all changes are saved")
 	return true
 }
 
 // Lock implements vfs.FS. Closing the lock signals that the database is closed.
-func (d *queueingFS) Lock(name string) (io.Closer, error) {
-	lock, err := d.FS.Lock(name)
+func (q *queueingFS) Lock(name string) (io.Closer, error) {
+	lock, err := q.FS.Lock(name)
 	if err != nil {
 		return nil, err
 	}
 	return closer(func() error {
-		close(d.closing)
-		d.retries.Wait()
+		close(q.closing)
+		q.retries.Wait()
 		return lock.Close()
 	}), nil
 }
@@ -132,63 +132,63 @@ const (
 )
 
 // Create implements vfs.FS.
-func (d *queueingFS) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
+func (q *queueingFS) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
 	if use == compactions || use == flushes {
-		d.mu.RLock()
-		refused := len(d.queued) > 0 && (use == compactions || d.buffered >= maxBuffered)
-		d.mu.RUnlock()
+		q.mu.RLock()
+		refused := len(q.queued) > 0 && (use == compactions || q.buffered >= maxBuffered)
+		q.mu.RUnlock()
 		if refused {
 			return nil, delayIfUnwritable(&fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC})
 		}
 	}
 	if use == compactions {
-		f, err := d.FS.Create(name, use)
+		f, err := q.FS.Create(name, use)
 		if err != nil {
 			return nil, delayIfUnwritable(err)
 		}
 		return compactionFile{f}, nil
 	}
-	f := &file{disk: d, name: name, table: use == flushes}
-	err := d.do(func() (err error) {
-		f.File, err = d.FS.Create(name, use)
+	f := &file{disk: q, name: name, table: use == flushes}
+	err := q.do(func() (err error) {
+		f.File, err = q.FS.Create(name, use)
 		return err
 	}, func() { f.File = nil })
 	return f, err
 }
 
 // ReuseForWrite implements vfs.FS.
-func (d *queueingFS) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.File, error) {
-	f := &file{disk: d, name: to}
-	err := d.do(func() (err error) {
-		f.File, err = d.FS.ReuseForWrite(from, to, use)
+func (q *queueingFS) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.File, error) {
+	f := &file{disk: q, name: to}
+	err := q.do(func() (err error) {
+		f.File, err = q.FS.ReuseForWrite(from, to, use)
 		return err
 	}, func() { f.File = nil })
 	return f, err
 }
 
 // Open implements vfs.FS.
-func (d *queueingFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	d.mu.RLock()
-	defer d.mu.RUnlock()
-	if f := d.tables[name]; f != nil {
+func (q *queueingFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	q.mu.RLock()
+	defer q.mu.RUnlock()
+	if f := q.tables[name]; f != nil {
 		return vfs.NewMemFile(f.content), nil
 	}
-	return d.FS.Open(name, options...)
+	return q.FS.Open(name, options...)
 }
 
 // OpenDir implements vfs.FS.
-func (d *queueingFS) OpenDir(name string) (vfs.File, error) {
-	f, err := d.FS.OpenDir(name)
+func (q *queueingFS) OpenDir(name string) (vfs.File, error) {
+	f, err := q.FS.OpenDir(name)
 	if err != nil {
 		return nil, err
 	}
-	return &file{File: f, disk: d, name: name}, nil
+	return &file{File: f, disk: q, name: name}, nil
 }
 
 // Remove implements vfs.FS. A missing file is not an error.
-func (d *queueingFS) Remove(name string) error {
-	return d.do(func() error {
-		if err := d.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {
+func (q *queueingFS) Remove(name string) error {
+	return q.do(func() error {
+		if err := q.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
@@ -196,9 +196,9 @@ func (d *queueingFS) Remove(name string) error {
 }
 
 // Rename implements vfs.FS.
-func (d *queueingFS) Rename(from, to string) error {
-	return d.do(func() error { return d.FS.Rename(from, to) }, func() {})
+func (q *queueingFS) Rename(from, to string) error {
+	return q.do(func() error { return q.FS.Rename(from, to) }, func() {})
 }
 
 // Unwrap implements vfs.FS.
-func (d *queueingFS) Unwrap() vfs.FS { return d.FS }
+func (q *queueingFS) Unwrap() vfs.FS { return q.FS }

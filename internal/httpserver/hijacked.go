@@ -28,14 +28,14 @@ type hijackedConns struct {
 }
 
 // wrap takes over such connections, and passes other requests to next.
-func (t *hijackedConns) wrap(next http.Handler) http.Handler {
+func (h *hijackedConns) wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case t.http2 && r.Method == "PRI" && r.ProtoMajor == 2:
-			t.hijack(w, preface, "")
-		case t.tunnels && r.Method == http.MethodConnect && r.ProtoMajor == 1:
+		case h.http2 && r.Method == "PRI" && r.ProtoMajor == 2:
+			h.hijack(w, preface, "")
+		case h.tunnels && r.Method == http.MethodConnect && r.ProtoMajor == 1:
 			// In HTTP/2 a tunnel is a stream of its own.
-			t.hijack(w, "", "HTTP/1.1 200 OK\r\n\r\n")
+			h.hijack(w, "", "HTTP/1.1 200 OK\r\n\r\n")
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -44,10 +44,10 @@ func (t *hijackedConns) wrap(next http.Handler) http.Handler {
 
 // hijack answers the request and serves the rest of the connection. It puts back the bytes that
 // were already read.
-func (t *hijackedConns) hijack(w http.ResponseWriter, read, answer string) {
+func (h *hijackedConns) hijack(w http.ResponseWriter, read, answer string) {
 	conn := new(prefixedConn)
-	t.conns.setState(conn, http.StateActive) // before the old one is gone, because a drain counts them
-	defer t.conns.setState(conn, http.StateClosed)
+	h.conns.setState(conn, http.StateActive) // before the old one is gone, because a drain counts them
+	defer h.conns.setState(conn, http.StateClosed)
 	inner, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		w.WriteHeader(http.StatusHTTPVersionNotSupported)
@@ -59,18 +59,18 @@ func (t *hijackedConns) hijack(w http.ResponseWriter, read, answer string) {
 		_ = conn.Close() // the client has gone
 		return
 	}
-	t.serve(conn, read == preface)
+	h.serve(conn, read == preface)
 }
 
 // serve answers the requests on the connection until it is closed.
-func (t *hijackedConns) serve(conn *prefixedConn, http2 bool) {
-	server := t.configure()
+func (h *hijackedConns) serve(conn *prefixedConn, http2 bool) {
+	server := h.configure()
 	l := &singleConnListener{conn: make(chan net.Conn, 1), closed: make(chan struct{}),
 		addr: conn.LocalAddr()}
 	l.conn <- conn
 	gone := make(chan struct{})
 	server.ConnState = func(c net.Conn, state http.ConnState) {
-		t.conns.setState(c, state)
+		h.conns.setState(c, state)
 		if state == http.StateClosed {
 			_ = l.Close() // never fails
 			close(gone)
@@ -79,11 +79,11 @@ func (t *hijackedConns) serve(conn *prefixedConn, http2 bool) {
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetUnencryptedHTTP2(http2)
 	server.Protocols.SetHTTP1(!http2)
-	if !t.register(server, http2) {
+	if !h.register(server, http2) {
 		_ = conn.Close() // the server has stopped
 		return
 	}
-	defer t.unregister(server)
+	defer h.unregister(server)
 	_ = server.Serve(l) // always returns an error, when the connection or the server ends
 	select {
 	case <-l.conn: // the server ended before it accepted the connection
@@ -93,29 +93,29 @@ func (t *hijackedConns) serve(conn *prefixedConn, http2 bool) {
 	}
 }
 
-func (t *hijackedConns) register(server *http.Server, http2 bool) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !t.ended {
-		t.servers[server] = http2
+func (h *hijackedConns) register(server *http.Server, http2 bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.ended {
+		h.servers[server] = http2
 	}
-	return !t.ended
+	return !h.ended
 }
 
-func (t *hijackedConns) unregister(server *http.Server) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.servers, server)
+func (h *hijackedConns) unregister(server *http.Server) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.servers, server)
 }
 
 // sendGoAway sends GOAWAY to HTTP/2 clients, so that they send no more requests on their
 // connections. Requests already sent are answered.
-func (t *hijackedConns) sendGoAway() {
+func (h *hijackedConns) sendGoAway() {
 	cancelled, cancel := context.WithCancel(context.Background())
 	cancel() // do not wait for the connections
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for server, http2 := range t.servers {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for server, http2 := range h.servers {
 		if http2 {
 			_ = server.Shutdown(cancelled) // returns the context's error
 		}
@@ -123,11 +123,11 @@ func (t *hijackedConns) sendGoAway() {
 }
 
 // close cuts all connections, including later ones.
-func (t *hijackedConns) close() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.ended = true
-	for server := range t.servers {
+func (h *hijackedConns) close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ended = true
+	for server := range h.servers {
 		_ = server.Close() // the connections are gone if this fails
 	}
 }

@@ -23,7 +23,7 @@ type Requests struct {
 
 // NewRequests returns the counters, registered with to.
 func NewRequests(to prometheus.Registerer) *Requests {
-	q := &Requests{
+	rs := &Requests{
 		total: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "underlay_http_requests_total",
 			Help: "Finished requests, by API, handler, method and class of status; the class is " +
@@ -45,19 +45,19 @@ func NewRequests(to prometheus.Registerer) *Requests {
 			Help: "Panics that requests caused, by server. Each is a fault of this program.",
 		}, []string{"server"}),
 	}
-	to.MustRegister(q.total, q.seconds, q.bytes, q.inFlight, q.panics)
-	return q
+	to.MustRegister(rs.total, rs.seconds, rs.bytes, rs.inFlight, rs.panics)
+	return rs
 }
 
 // Route returns the labels of a request. Both must come from a table, never from the request.
 type Route func(*http.Request) (api, handler string)
 
 // Wrap counts the requests to next.
-func (q *Requests) Wrap(route Route, next http.Handler) http.Handler {
+func (rs *Requests) Wrap(route Route, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
 		api, handler := route(r)
-		s := q.seriesOf(labels{api, handler, methodOf(r)})
+		s := rs.seriesOf(labels{api, handler, methodOf(r)})
 		s.inFlight.Inc()
 		a := &request.Recorder{ResponseWriter: w}
 		class := "aborted" // unless the handler returns
@@ -67,7 +67,7 @@ func (q *Requests) Wrap(route Route, next http.Handler) http.Handler {
 			if class == success {
 				s.successes().Inc()
 			} else {
-				q.total.WithLabelValues(api, handler, methodOf(r), class).Inc()
+				rs.total.WithLabelValues(api, handler, methodOf(r), class).Inc()
 			}
 			s.seconds.Observe(time.Since(began).Seconds())
 		}()
@@ -87,26 +87,26 @@ type series struct {
 	successes func() prometheus.Counter
 }
 
-func (q *Requests) seriesOf(l labels) *series {
-	if s, ok := q.series.Load(l); ok {
+func (rs *Requests) seriesOf(l labels) *series {
+	if s, ok := rs.series.Load(l); ok {
 		return s.(*series)
 	}
-	s := &series{q.inFlight.WithLabelValues(l.api), q.bytes.WithLabelValues(l.api),
-		q.seconds.WithLabelValues(l.api, l.handler), sync.OnceValue(func() prometheus.Counter {
-			return q.total.WithLabelValues(l.api, l.handler, l.method, success)
+	s := &series{rs.inFlight.WithLabelValues(l.api), rs.bytes.WithLabelValues(l.api),
+		rs.seconds.WithLabelValues(l.api, l.handler), sync.OnceValue(func() prometheus.Counter {
+			return rs.total.WithLabelValues(l.api, l.handler, l.method, success)
 		})}
-	q.series.Store(l, s)
+	rs.series.Store(l, s)
 	return s
 }
 
 // Expect creates the series for successful requests of a route before the first one arrives, so
 // that alerts notice if none comes.
-func (q *Requests) Expect(api, handler, method string) {
-	q.total.WithLabelValues(api, handler, method, success)
+func (rs *Requests) Expect(api, handler, method string) {
+	rs.total.WithLabelValues(api, handler, method, success)
 }
 
 // Panics returns a function that counts a panic in a server.
-func (q *Requests) Panics(server string) func() { return q.panics.WithLabelValues(server).Inc }
+func (rs *Requests) Panics(server string) func() { return rs.panics.WithLabelValues(server).Inc }
 
 // methodOf returns a standard method, or "other".
 func methodOf(r *http.Request) string {

@@ -39,9 +39,9 @@ func Networks(also []netip.Prefix) Rule { return Rule{slices.Clone(also)} }
 type forbiddenError struct{ addr fmt.Stringer }
 
 // Error implements error.
-func (r forbiddenError) Error() string {
+func (e forbiddenError) Error() string {
 	return fmt.Sprintf("%s is not a public address; the operator can allow its network with "+
-		"api.dial_networks", r.addr)
+		"api.dial_networks", e.addr)
 }
 
 // HTTPStatus returns the status that the APIs return.

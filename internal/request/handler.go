@@ -76,11 +76,11 @@ type requestContext struct {
 type contextKey struct{}
 
 // Value implements context.Context.
-func (s *requestContext) Value(key any) any {
+func (c *requestContext) Value(key any) any {
 	if _, ours := key.(contextKey); ours {
-		return s
+		return c
 	}
-	return s.Context.Value(key)
+	return c.Context.Value(key)
 }
 
 // contextOf returns the identity of ctx's request, or the zero value.

@@ -162,34 +162,34 @@ func (c *client) remove(done *call) {
 }
 
 // abandon cancels the call's handler after cancelDelay, unless the call has ended by then.
-func (s *call) abandon() {
-	c := s.client
+func (cl *call) abandon() {
+	c := cl.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s.final.kind != 0 || c.out.ctx.Err() != nil {
+	if cl.final.kind != 0 || c.out.ctx.Err() != nil {
 		return
 	}
-	s.cancelTimer = time.AfterFunc(cancelDelay, func() {
+	cl.cancelTimer = time.AfterFunc(cancelDelay, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if s.final.kind == 0 {
-			c.out.post(frame{kind: kindCancel, call: s.number})
-			c.remove(s)
+		if cl.final.kind == 0 {
+			c.out.post(frame{kind: kindCancel, call: cl.number})
+			c.remove(cl)
 		}
 	})
 }
 
 // next returns the unread bytes of a feed, or waits for more. When the call has ended, it returns
 // the reply with done set, or the call's error.
-func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
-	c := s.client
+func (cl *call) next(ctx context.Context) (data []byte, done bool, err error) {
+	c := cl.client
 	for {
 		// Check for the end of the stream before reading the call's state. In the other order, a frame
 		// that arrives just before the end could be missed.
 		ended := c.out.ctx.Err() != nil
 		c.mu.Lock()
-		unread, final := s.unread, s.final
-		s.unread = nil
+		unread, final := cl.unread, cl.final
+		cl.unread = nil
 		c.mu.Unlock()
 		switch {
 		case len(unread) > 0:
@@ -201,10 +201,10 @@ func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
 		case final.kind == kindRefusal:
 			return nil, false, notDelivered(errors.New(string(final.body)))
 		case ended:
-			return nil, false, s.streamEndError()
+			return nil, false, cl.streamEndError()
 		}
 		select {
-		case <-s.changed:
+		case <-cl.changed:
 		case <-c.out.ctx.Done():
 		case <-ctx.Done():
 			return nil, false, ctx.Err()
@@ -215,9 +215,9 @@ func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
 // streamEndError returns the error of a call whose stream has ended. It does not wrap the stream's
 // error, because the caller could mistake that for the end of a feed, or for its own context's
 // error.
-func (s *call) streamEndError() error {
-	out := s.client.out
-	if out.mayHaveSent(s.batch) {
+func (cl *call) streamEndError() error {
+	out := cl.client.out
+	if out.mayHaveSent(cl.batch) {
 		return fmt.Errorf("%w: %v", ErrLost, context.Cause(out.ctx))
 	}
 	return fmt.Errorf("%w: %v", ErrNotDelivered, context.Cause(out.ctx))

@@ -52,29 +52,29 @@ type content struct {
 // Config returns a server configuration with the certificate in the files, for TLS 1.2 or later and
 // HTTP/2 or HTTP/1.1. When a client connects and the files have changed, they are read again. If
 // that fails, the previous content stays in use and the error is logged once.
-func (w *Reloader) Config() *tls.Config {
+func (r *Reloader) Config() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		NextProtos: []string{"h2", "http/1.1"},
 		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			return w.current().config, nil
+			return r.current().config, nil
 		},
 	}
 }
 
 // Certificates returns when the certificates in use expire.
-func (w *Reloader) Certificates() []api.Certificate { return slices.Clone(w.current().expiry) }
+func (r *Reloader) Certificates() []api.Certificate { return slices.Clone(r.current().expiry) }
 
 // Replace reads other files, or the same ones again. It returns a function that puts them into use.
-func (w *Reloader) Replace(f Files) (use func(), err error) {
-	next, err := f.readReplacement(w.current())
+func (r *Reloader) Replace(f Files) (use func(), err error) {
+	next, err := f.readReplacement(r.current())
 	if err != nil {
 		return nil, err
 	}
 	return func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.loaded = next
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.loaded = next
 	}, nil
 }
 
@@ -84,26 +84,26 @@ type stamp struct {
 	size     int64
 }
 
-func (w *Reloader) current() *content {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if time.Since(w.loaded.checked) < checkEvery {
-		return w.loaded
+func (r *Reloader) current() *content {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.loaded.checked) < checkEvery {
+		return r.loaded
 	}
-	w.loaded.checked = time.Now()
-	stamps := w.loaded.files.stamps()
-	if slices.Equal(stamps, w.loaded.stamps) {
-		return w.loaded
+	r.loaded.checked = time.Now()
+	stamps := r.loaded.files.stamps()
+	if slices.Equal(stamps, r.loaded.stamps) {
+		return r.loaded
 	}
-	next, err := w.loaded.files.readReplacement(w.loaded)
+	next, err := r.loaded.files.readReplacement(r.loaded)
 	if err != nil {
-		w.logger.Error("the new certificate is unusable; keeping the previous one",
+		r.logger.Error("the new certificate is unusable; keeping the previous one",
 			"error", err)
-		w.loaded.stamps = stamps
-		return w.loaded
+		r.loaded.stamps = stamps
+		return r.loaded
 	}
-	w.logger.Info("reloaded the certificate", "file", next.files.Cert)
-	w.loaded = next
+	r.logger.Info("reloaded the certificate", "file", next.files.Cert)
+	r.loaded = next
 	return next
 }
 

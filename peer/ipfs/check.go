@@ -19,10 +19,10 @@ import (
 
 // checkCopies leaves no copy unchecked, and then unlocks the cache. See MaintenanceHooks for
 // checkFiles.
-func (k *packMaintainer) checkCopies(ctx context.Context,
+func (m *packMaintainer) checkCopies(ctx context.Context,
 	checkFiles func(context.Context) error) error {
-	losses := k.store.Losses()
-	if err := k.pins.checkAll(ctx, losses); err != nil {
+	losses := m.store.Losses()
+	if err := m.pins.checkAll(ctx, losses); err != nil {
 		return fmt.Errorf("look up the blocks of the local pins: %w", err)
 	}
 	err := checkFiles(ctx)
@@ -30,9 +30,9 @@ func (k *packMaintainer) checkCopies(ctx context.Context,
 		return err
 	}
 	// Lookups fail while the packs are unreachable. The end of that time counts as a loss.
-	if ctx.Err() == nil && k.store.Reachable() == nil && k.store.Losses().Unlisted == losses.Unlisted {
-		_, partial := k.pins.proofs.summary()
-		k.store.MarkChecked(losses, partial == 0 && err == nil)
+	if ctx.Err() == nil && m.store.Reachable() == nil && m.store.Losses().Unlisted == losses.Unlisted {
+		_, partial := m.pins.proofs.summary()
+		m.store.MarkChecked(losses, partial == 0 && err == nil)
 	}
 	return err
 }

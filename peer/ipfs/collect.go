@@ -35,15 +35,15 @@ var errBusy = httperr.With(http.StatusServiceUnavailable,
 	errors.New("an upload or a pin is running; try again when it is done"))
 
 // collect calls markAndSweep during a removal, which first waits for earlier requests.
-func (k *collector) collect(ctx context.Context, wait time.Duration,
+func (cl *collector) collect(ctx context.Context, wait time.Duration,
 	markAndSweep func(gcRound) error) error {
-	err := k.runExclusive(ctx, func() error {
-		r, end, err := k.pins.guard.beginRemoval(ctx, wait)
+	err := cl.runExclusive(ctx, func() error {
+		r, end, err := cl.pins.guard.beginRemoval(ctx, wait)
 		defer end()
 		if err != nil {
 			return err
 		}
-		if !k.pins.store.allowsRemoval(r) {
+		if !cl.pins.store.allowsRemoval(r) {
 			return errBusy
 		}
 		return markAndSweep(r)
@@ -55,10 +55,10 @@ func (k *collector) collect(ctx context.Context, wait time.Duration,
 }
 
 // runExclusive runs one walk at a time, and adds processors for it.
-func (k *collector) runExclusive(ctx context.Context, walk func() error) error {
+func (cl *collector) runExclusive(ctx context.Context, walk func() error) error {
 	select {
-	case k.walkToken <- struct{}{}:
-		defer func() { <-k.walkToken }()
+	case cl.walkToken <- struct{}{}:
+		defer func() { <-cl.walkToken }()
 		defer addProcessors()()
 		return walk()
 	case <-ctx.Done():
@@ -67,54 +67,54 @@ func (k *collector) runExclusive(ctx context.Context, walk func() error) error {
 }
 
 // Collect removes all blocks that no pin, file or running request needs, and frees their space.
-func (k *packMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
-	return k.collect(ctx, k.pins.guard.requestWait, func(r gcRound) error {
-		k.pins.weighRemovals(ctx)
-		k.garbage.beginWalk(r.before) // the sweep includes the released copies
-		w, g, err := k.mark(ctx, r)
+func (m *packMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
+	return m.collect(ctx, m.pins.guard.requestWait, func(r gcRound) error {
+		m.pins.weighRemovals(ctx)
+		m.garbage.beginWalk(r.before) // the sweep includes the released copies
+		w, g, err := m.mark(ctx, r)
 		if err != nil {
 			return err
 		}
 		w.close()
-		if err := k.sweepAll(ctx, r, g, removed); err != nil {
+		if err := m.sweepAll(ctx, r, g, removed); err != nil {
 			return err
 		}
 		if r.settled() { // no garbage is left
-			k.recordWalk(foundGarbage{generation: r.before}, 0)
+			m.recordWalk(foundGarbage{generation: r.before}, 0)
 			return nil
 		}
-		return k.measure(ctx, g)
+		return m.measure(ctx, g)
 	})
 }
 
 // sweepAll removes all garbage and frees its space, during a removal.
-func (k *packMaintainer) sweepAll(ctx context.Context, r gcRound, g packs.Garbage,
+func (m *packMaintainer) sweepAll(ctx context.Context, r gcRound, g packs.Garbage,
 	removed RemovedFunc) error {
-	err := k.store.Sweep(ctx, g, func(s packs.SweptBlock) error {
+	err := m.store.Sweep(ctx, g, func(s packs.SweptBlock) error {
 		return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
 	})
 	if err != nil {
 		return fmt.Errorf("remove the unneeded blocks: %w", err)
 	}
-	unpacked := k.store.Migrating() || k.node.Filestore != nil
+	unpacked := m.store.Migrating() || m.node.Filestore != nil
 	if unpacked && r.settled() {
-		if err := k.sweepListed(ctx, g, removed); err != nil {
+		if err := m.sweepListed(ctx, g, removed); err != nil {
 			return err
 		}
 	}
-	return k.reclaim(ctx)
+	return m.reclaim(ctx)
 }
 
 // reclaim frees the space of removed blocks.
-func (k *collector) reclaim(ctx context.Context) error {
-	return DatastoreWrapper{k.node.Repo.Datastore()}.CollectGarbage(ctx)
+func (cl *collector) reclaim(ctx context.Context) error {
+	return DatastoreWrapper{cl.node.Repo.Datastore()}.CollectGarbage(ctx)
 }
 
 // sweepListed removes the garbage among the blocks that the node lists.
-func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed RemovedFunc) error {
+func (cl *collector) sweepListed(ctx context.Context, g packs.Garbage, removed RemovedFunc) error {
 	ctx, cancel := context.WithCancel(blocks.CacheOnly(ctx)) // ends the list
 	defer cancel()
-	all, err := k.node.Blockstore.AllKeysChan(ctx)
+	all, err := cl.node.Blockstore.AllKeysChan(ctx)
 	if err != nil {
 		return fmt.Errorf("list the blocks: %w", err)
 	}
@@ -122,8 +122,8 @@ func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed Re
 		if g.Spared(c.Hash()) {
 			continue
 		}
-		size, _ := k.node.Blockstore.GetSize(ctx, c) // the file of a reference may be gone
-		if err := k.node.Blockstore.DeleteBlock(ctx, c); errors.Is(err, packs.ErrInUse) {
+		size, _ := cl.node.Blockstore.GetSize(ctx, c) // the file of a reference may be gone
+		if err := cl.node.Blockstore.DeleteBlock(ctx, c); errors.Is(err, packs.ErrInUse) {
 			continue
 		} else if err != nil {
 			return &gc.CannotDeleteBlockError{Key: c, Err: err}
@@ -136,11 +136,11 @@ func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed Re
 }
 
 // mark marks the needed blocks, and returns the others as garbage. The caller closes the walk.
-func (k *collector) mark(ctx context.Context, r gcRound) (w *walk, g packs.Garbage, err error) {
-	if w, err = k.pins.newWalk(ctx); err != nil {
+func (cl *collector) mark(ctx context.Context, r gcRound) (w *walk, g packs.Garbage, err error) {
+	if w, err = cl.pins.newWalk(ctx); err != nil {
 		return nil, g, err
 	}
-	if err := k.walkNeeded(ctx, w, k.fetchBlock, nil); err != nil {
+	if err := cl.walkNeeded(ctx, w, cl.fetchBlock, nil); err != nil {
 		w.close()
 		return nil, g, err
 	}
@@ -148,51 +148,51 @@ func (k *collector) mark(ctx context.Context, r gcRound) (w *walk, g packs.Garba
 }
 
 // measure measures the garbage that a sweep has left.
-func (k *packMaintainer) measure(ctx context.Context, g packs.Garbage) error {
+func (m *packMaintainer) measure(ctx context.Context, g packs.Garbage) error {
 	found := newBlockSet()
-	left, err := k.store.Measure(ctx, g, found.add)
+	left, err := m.store.Measure(ctx, g, found.add)
 	if err != nil {
 		return fmt.Errorf("measure the unreferenced blocks: %w", err)
 	}
-	k.recordWalk(foundGarbage{left.Garbage, found, g.Before}, left.Recent)
+	m.recordWalk(foundGarbage{left.Garbage, found, g.Before}, left.Recent)
 	return nil
 }
 
 // recordWalk stores the result of a walk. recent is the bytes that only running requests protect.
-func (k *packMaintainer) recordWalk(found foundGarbage, recent int64) {
-	k.garbage.endWalk(found)
-	k.garbage.kept.Store(k.store.Stats().Kept - recent)
+func (m *packMaintainer) recordWalk(found foundGarbage, recent int64) {
+	m.garbage.endWalk(found)
+	m.garbage.kept.Store(m.store.Stats().Kept - recent)
 }
 
 // removeReleasedAndSweep removes the released copies, and then calls sweep with the other garbage.
 // It waits for no request, because one may be waiting for space.
-func (k *packMaintainer) removeReleasedAndSweep(ctx context.Context,
+func (m *packMaintainer) removeReleasedAndSweep(ctx context.Context,
 	sweep func(packs.Garbage) error) error {
-	return k.runExclusive(ctx, func() error {
-		r, err := k.pins.guard.begin(ctx, 0)
+	return m.runExclusive(ctx, func() error {
+		r, err := m.pins.guard.begin(ctx, 0)
 		if err != nil {
 			return err
 		}
-		k.pins.weighRemovals(ctx)
-		released := k.garbage.beginWalk(r.before)
-		w, g, err := k.mark(ctx, r)
+		m.pins.weighRemovals(ctx)
+		released := m.garbage.beginWalk(r.before)
+		w, g, err := m.mark(ctx, r)
 		if err != nil {
 			return fmt.Errorf("find out which blocks are needed: %w", err)
 		}
 		defer w.close()
-		if err := k.removeReleased(ctx, w, released, g); err != nil {
+		if err := m.removeReleased(ctx, w, released, g); err != nil {
 			return fmt.Errorf("remove the copies that other members have taken over: %w", err)
 		}
 		if err := sweep(g); err != nil {
 			return err
 		}
-		return k.measure(ctx, g)
+		return m.measure(ctx, g)
 	})
 }
 
 // removeReleased removes the garbage below some roots. It continues the walk that has marked the
 // needed blocks, so that it skips the folders that they share.
-func (k *packMaintainer) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
+func (m *packMaintainer) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
 	g packs.Garbage) error {
 	if len(roots) == 0 {
 		return nil
@@ -203,10 +203,10 @@ func (k *packMaintainer) removeReleased(ctx context.Context, w *walk, roots []ci
 	}
 	needed := g.Spared
 	g.Spared = func(hash multihash.Multihash) bool { return !w.marked.has(hash) || needed(hash) }
-	if err := k.store.Sweep(ctx, g, nil); err != nil {
+	if err := m.store.Sweep(ctx, g, nil); err != nil {
 		return err
 	}
-	return k.store.CollectGarbage(ctx)
+	return m.store.CollectGarbage(ctx)
 }
 
 // walkProcessors is one each for a walk and for the compaction of the index, and two for requests.

@@ -52,26 +52,26 @@ type customMaintainer struct {
 }
 
 // Serve only keeps the hooks for Collect.
-func (k *customMaintainer) Serve(_ context.Context, hooks MaintenanceHooks) error {
-	k.hooks.Store(&hooks)
+func (m *customMaintainer) Serve(_ context.Context, hooks MaintenanceHooks) error {
+	m.hooks.Store(&hooks)
 	return nil
 }
 
 // Collect waits longer for earlier requests than with packs, because it must refuse while they run.
-func (k *customMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
-	if hooks := k.hooks.Load(); hooks != nil {
+func (m *customMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
+	if hooks := m.hooks.Load(); hooks != nil {
 		hooks.EndPausedUploads(ctx)
 	}
-	return k.collect(ctx, 30*k.pins.guard.requestWait, func(r gcRound) error {
-		w, g, err := k.mark(ctx, r)
+	return m.collect(ctx, 30*m.pins.guard.requestWait, func(r gcRound) error {
+		w, g, err := m.mark(ctx, r)
 		if err != nil {
 			return err
 		}
 		w.close()
-		if err := k.sweepListed(ctx, g, removed); err != nil {
+		if err := m.sweepListed(ctx, g, removed); err != nil {
 			return err
 		}
-		return k.reclaim(ctx)
+		return m.reclaim(ctx)
 	})
 }
 

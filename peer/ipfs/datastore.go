@@ -18,11 +18,11 @@ import (
 type withoutFilestore struct{ DatastoreWrapper }
 
 // Sync implements datastore.Datastore.
-func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error {
+func (w withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error {
 	if prefix == filestore.FilestorePrefix {
 		return nil
 	}
-	return d.Datastore.Sync(ctx, prefix)
+	return w.Datastore.Sync(ctx, prefix)
 }
 
 // DatastoreWrapper is the base for datastore wrappers. It keeps the optional methods that kubo
@@ -50,30 +50,30 @@ type gatedStore struct {
 }
 
 // Get implements datastore.Datastore.
-func (d gatedStore) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
-	if !d.gate.Enter() {
+func (s gatedStore) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
+	if !s.gate.Enter() {
 		return nil, fs.ErrClosed
 	}
-	defer d.gate.Leave()
-	return d.Datastore.Get(ctx, key)
+	defer s.gate.Leave()
+	return s.Datastore.Get(ctx, key)
 }
 
 // Put implements datastore.Datastore.
-func (d gatedStore) Put(ctx context.Context, key datastore.Key, value []byte) error {
-	if !d.gate.Enter() {
+func (s gatedStore) Put(ctx context.Context, key datastore.Key, value []byte) error {
+	if !s.gate.Enter() {
 		return fs.ErrClosed
 	}
-	defer d.gate.Leave()
-	return d.Datastore.Put(ctx, key, value)
+	defer s.gate.Leave()
+	return s.Datastore.Put(ctx, key, value)
 }
 
 // Sync implements datastore.Datastore.
-func (d gatedStore) Sync(ctx context.Context, prefix datastore.Key) error {
-	if !d.gate.Enter() {
+func (s gatedStore) Sync(ctx context.Context, prefix datastore.Key) error {
+	if !s.gate.Enter() {
 		return fs.ErrClosed
 	}
-	defer d.gate.Leave()
-	return d.Datastore.Sync(ctx, prefix)
+	defer s.gate.Leave()
+	return s.Datastore.Sync(ctx, prefix)
 }
 
 // countedStore counts the reads and writes of a datastore.
@@ -83,45 +83,45 @@ type countedStore struct {
 }
 
 // Get implements datastore.Datastore.
-func (d countedStore) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
-	d.volume.CountRead()
-	return d.Datastore.Get(ctx, key)
+func (s countedStore) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
+	s.volume.CountRead()
+	return s.Datastore.Get(ctx, key)
 }
 
 // Has implements datastore.Datastore.
-func (d countedStore) Has(ctx context.Context, key datastore.Key) (bool, error) {
-	d.volume.CountRead()
-	return d.Datastore.Has(ctx, key)
+func (s countedStore) Has(ctx context.Context, key datastore.Key) (bool, error) {
+	s.volume.CountRead()
+	return s.Datastore.Has(ctx, key)
 }
 
 // GetSize implements datastore.Datastore.
-func (d countedStore) GetSize(ctx context.Context, key datastore.Key) (int, error) {
-	d.volume.CountRead()
-	return d.Datastore.GetSize(ctx, key)
+func (s countedStore) GetSize(ctx context.Context, key datastore.Key) (int, error) {
+	s.volume.CountRead()
+	return s.Datastore.GetSize(ctx, key)
 }
 
 // Query implements datastore.Datastore.
-func (d countedStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
-	d.volume.CountRead()
-	return d.Datastore.Query(ctx, q)
+func (s countedStore) Query(ctx context.Context, q query.Query) (query.Results, error) {
+	s.volume.CountRead()
+	return s.Datastore.Query(ctx, q)
 }
 
 // Put implements datastore.Datastore.
-func (d countedStore) Put(ctx context.Context, key datastore.Key, value []byte) error {
-	d.volume.CountWrite()
-	return d.Datastore.Put(ctx, key, value)
+func (s countedStore) Put(ctx context.Context, key datastore.Key, value []byte) error {
+	s.volume.CountWrite()
+	return s.Datastore.Put(ctx, key, value)
 }
 
 // Delete implements datastore.Datastore.
-func (d countedStore) Delete(ctx context.Context, key datastore.Key) error {
-	d.volume.CountWrite()
-	return d.Datastore.Delete(ctx, key)
+func (s countedStore) Delete(ctx context.Context, key datastore.Key) error {
+	s.volume.CountWrite()
+	return s.Datastore.Delete(ctx, key)
 }
 
 // Batch implements datastore.Batching. A batch counts as one write.
-func (d countedStore) Batch(ctx context.Context) (datastore.Batch, error) {
-	d.volume.CountWrite()
-	return d.Datastore.Batch(ctx)
+func (s countedStore) Batch(ctx context.Context) (datastore.Batch, error) {
+	s.volume.CountWrite()
+	return s.Datastore.Batch(ctx)
 }
 
 // countedKuboStore also counts the calls of Sync. Kubo opens its own datastore, so the syncs cannot
@@ -129,7 +129,7 @@ func (d countedStore) Batch(ctx context.Context) (datastore.Batch, error) {
 type countedKuboStore struct{ countedStore }
 
 // Sync implements datastore.Datastore.
-func (d countedKuboStore) Sync(ctx context.Context, prefix datastore.Key) error {
-	d.volume.CountSync()
-	return d.Datastore.Sync(ctx, prefix)
+func (s countedKuboStore) Sync(ctx context.Context, prefix datastore.Key) error {
+	s.volume.CountSync()
+	return s.Datastore.Sync(ctx, prefix)
 }

@@ -80,13 +80,13 @@ type releasedCopy struct {
 // Release notes that other members hold a pin of about so many bytes, which this node has unpinned;
 // 0: unknown. Unlike other unreferenced blocks, its blocks are removed before their space is
 // needed. The bytes only decide how soon that happens.
-func (k *packMaintainer) Release(root cid.Cid, bytes uint64) {
+func (m *packMaintainer) Release(root cid.Cid, bytes uint64) {
 	size := cmp.Or(int64(bytes), unknownSize)
-	if !k.garbage.add(releasedCopy{root, size, k.store.Generation(), time.Now()}) {
+	if !m.garbage.add(releasedCopy{root, size, m.store.Generation(), time.Now()}) {
 		return
 	}
-	if _, err := k.store.NextGeneration(); err != nil {
-		k.log.Warn("cannot begin a generation of blocks", "error", err)
+	if _, err := m.store.NextGeneration(); err != nil {
+		m.log.Warn("cannot begin a generation of blocks", "error", err)
 	}
 }
 
@@ -108,8 +108,8 @@ func (g *garbageTracker) add(c releasedCopy) (renew bool) {
 
 // Garbage returns the bytes of unreferenced blocks that the last walk has found. They are freed
 // when space is needed. Pins that were removed since then count as used.
-func (k *packMaintainer) Garbage() uint64 {
-	g := &k.garbage
+func (m *packMaintainer) Garbage() uint64 {
+	g := &m.garbage
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return uint64(g.found.bytes)
@@ -117,8 +117,8 @@ func (k *packMaintainer) Garbage() uint64 {
 
 // UnmeasuredAge returns the age of the oldest change that Garbage may not include. It is 0 if all
 // such changes are too small to matter. Otherwise a walk is due.
-func (k *packMaintainer) UnmeasuredAge() time.Duration {
-	since, outdated := k.garbage.outdated(k.store.Stats().Kept)
+func (m *packMaintainer) UnmeasuredAge() time.Duration {
+	since, outdated := m.garbage.outdated(m.store.Stats().Kept)
 	if !outdated {
 		return 0
 	}
@@ -183,30 +183,30 @@ func (g *garbageTracker) overdue() bool {
 }
 
 // updateGarbage removes released copies and measures the other garbage, if that is due.
-func (k *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) error {
+func (m *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) error {
 	shared := u.Shared(ctx)
 	if shared {
-		k.pins.weighRemovals(ctx)
+		m.pins.weighRemovals(ctx)
 	}
-	due, err := k.garbageWalkDue(shared)
+	due, err := m.garbageWalkDue(shared)
 	if err != nil || !due {
 		return err
 	}
 	began := time.Now()
-	defer func() { k.garbage.next = time.Now().Add(walkShare * time.Since(began)) }()
-	if err := k.prepareWalk(ctx, u.DropUnwanted); err != nil {
+	defer func() { m.garbage.next = time.Now().Add(walkShare * time.Since(began)) }()
+	if err := m.prepareWalk(ctx, u.DropUnwanted); err != nil {
 		return err
 	}
-	return k.removeReleasedAndSweep(ctx, func(packs.Garbage) error { return nil })
+	return m.removeReleasedAndSweep(ctx, func(packs.Garbage) error { return nil })
 }
 
-func (k *packMaintainer) garbageWalkDue(shared bool) (bool, error) {
-	g := &k.garbage
-	free, err := k.store.FreeSpace()
+func (m *packMaintainer) garbageWalkDue(shared bool) (bool, error) {
+	g := &m.garbage
+	free, err := m.store.FreeSpace()
 	if err != nil {
 		return false, err
 	}
-	kept := k.store.Stats().Kept
+	kept := m.store.Stats().Kept
 	g.mu.Lock()
 	g.space, g.shared = float64(free+kept), shared
 	g.mu.Unlock()

@@ -17,10 +17,10 @@ import (
 )
 
 // updateGarbageNow tidies without the pause between two walks. It reports whether there was a walk.
-func updateGarbageNow(t *testing.T, k *packMaintainer, shared bool) (walked bool) {
+func updateGarbageNow(t *testing.T, m *packMaintainer, shared bool) (walked bool) {
 	t.Helper()
-	k.garbage.next = time.Time{}
-	testkit.Must(t, k.updateGarbage(t.Context(), MaintenanceHooks{
+	m.garbage.next = time.Time{}
+	testkit.Must(t, m.updateGarbage(t.Context(), MaintenanceHooks{
 		DropUnwanted: func(context.Context) error { walked = true; return nil },
 		Shared:       func(context.Context) bool { return shared },
 	}))

@@ -71,13 +71,13 @@ type withoutGateway struct {
 }
 
 // FindProvidersAsync implements routing.ContentDiscovery.
-func (d withoutGateway) FindProvidersAsync(ctx context.Context, c cid.Cid,
+func (w withoutGateway) FindProvidersAsync(ctx context.Context, c cid.Cid,
 	most int) <-chan peer.AddrInfo {
-	found, out := d.inner.FindProvidersAsync(ctx, c, most), make(chan peer.AddrInfo)
+	found, out := w.inner.FindProvidersAsync(ctx, c, most), make(chan peer.AddrInfo)
 	go func() { // ends with the search
 		defer close(out)
 		for provider := range found {
-			provider.Addrs = d.gateway.without(provider.Addrs)
+			provider.Addrs = w.gateway.without(provider.Addrs)
 			_ = syncs.Send(ctx, out, provider) // the search ends with ctx too
 		}
 	}()

@@ -41,33 +41,33 @@ func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
 // findLost marks the needed blocks, and records the absent ones of pins and files as missing. If it
 // cannot get the links of some, it goes on, and returns an error at the end.
-func (k *packMaintainer) findLost(ctx context.Context) (*markedBlocks, error) {
+func (m *packMaintainer) findLost(ctx context.Context) (*markedBlocks, error) {
 	var first sync.Once
 	var unread error
-	w, err := k.pins.newWalk(ctx)
+	w, err := m.pins.newWalk(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer w.close()
-	err = k.walkNeeded(ctx, w, func(ctx context.Context, c cid.Cid) (block.Block, error) {
-		b, err := k.fetchBlock(ctx, c)
+	err = m.walkNeeded(ctx, w, func(ctx context.Context, c cid.Cid) (block.Block, error) {
+		b, err := m.fetchBlock(ctx, c)
 		if err != nil {
 			first.Do(func() { unread = &unreadableError{c, err} })
 			return nil, nil
 		}
 		return b, nil
-	}, k.keepOrMarkMissing)
+	}, m.keepOrMarkMissing)
 	return w.marked, errors.Join(err, unread)
 }
 
 // walkNeeded walks the pins, the holds and the protected content, after a round has begun. It calls
 // fetch for an absent block of a pin that may have links, and expect, unless that is nil, for every
 // block that should be stored.
-func (k *collector) walkNeeded(ctx context.Context, w *walk,
+func (cl *collector) walkNeeded(ctx context.Context, w *walk,
 	fetch func(context.Context, cid.Cid) (block.Block, error), expect func(cid.Cid) error) error {
 	// The pins come first. The walk reads a block once, and for other roots it may be absent.
 	w.onAbsent, w.onBlock = fetch, expect
-	parts, err := k.walkPins(ctx, w)
+	parts, err := cl.walkPins(ctx, w)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (k *collector) walkNeeded(ctx context.Context, w *walk,
 		}
 		return nil
 	}
-	for _, roots := range append([]Roots{k.kuboRoots}, k.pins.protected...) {
+	for _, roots := range append([]Roots{cl.kuboRoots}, cl.pins.protected...) {
 		if err := roots(ctx, keep); err != nil {
 			return err
 		}
@@ -96,9 +96,9 @@ func (k *collector) walkNeeded(ctx context.Context, w *walk,
 }
 
 // walkPins walks the local pins, and returns the roots that were held at the same instant.
-func (k *collector) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err error) {
-	table := k.pins.pinner.table
-	err = table.eachAt(ctx, func(open func()) { held = k.pins.guard.holds.listDuring(open) },
+func (cl *collector) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err error) {
+	table := cl.pins.pinner.table
+	err = table.eachAt(ctx, func(open func()) { held = cl.pins.guard.holds.listDuring(open) },
 		func(p pin.Pinned) error {
 			if p.Mode == pin.Direct {
 				_, err := w.mark(p.Key)
@@ -117,8 +117,8 @@ func (k *collector) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err 
 }
 
 // kuboRoots names the root of the node's own files, which is an empty directory.
-func (k *collector) kuboRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
-	roots, err := corerepo.BestEffortRoots(k.node)
+func (cl *collector) kuboRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
+	roots, err := corerepo.BestEffortRoots(cl.node)
 	for _, root := range roots {
 		err = errors.Join(err, keep(root, WholeTree))
 	}
@@ -126,14 +126,14 @@ func (k *collector) kuboRoots(_ context.Context, keep func(cid.Cid, Extent) erro
 }
 
 // keepOrMarkMissing keeps a block that was only cached, and records an absent one as missing.
-func (k *packMaintainer) keepOrMarkMissing(c cid.Cid) error {
+func (m *packMaintainer) keepOrMarkMissing(c cid.Cid) error {
 	if dags.IsInline(c) {
 		return nil
 	}
 	ctx := blocks.ForReader(context.Background()) // a full store cannot keep a cached block
-	_, err := k.node.Blockstore.GetSize(ctx, c)
+	_, err := m.node.Blockstore.GetSize(ctx, c)
 	if ipld.IsNotFound(err) {
-		return k.store.MarkMissing(c.Type(), c.Hash())
+		return m.store.MarkMissing(c.Type(), c.Hash())
 	}
 	return err
 }
@@ -141,13 +141,13 @@ func (k *packMaintainer) keepOrMarkMissing(c cid.Cid) error {
 const fetchTimeout = 10 * time.Second
 
 // fetchBlock gets a lost block from another node. It counts as missing until then.
-func (k *collector) fetchBlock(ctx context.Context, c cid.Cid) (block.Block, error) {
-	if err := k.pins.store.MarkMissing(c.Type(), c.Hash()); err != nil {
+func (cl *collector) fetchBlock(ctx context.Context, c cid.Cid) (block.Block, error) {
+	if err := cl.pins.store.MarkMissing(c.Type(), c.Hash()); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	b, err := k.node.Blocks.GetBlock(ctx, c)
+	b, err := cl.node.Blocks.GetBlock(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("it is lost here, and no other node has sent it: %w", err)
 	}

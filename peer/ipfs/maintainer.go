@@ -59,7 +59,7 @@ func NewMaintainer(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) Maint
 }
 
 // Limit changes the limits on the space for blocks.
-func (k *packMaintainer) Limit(l blocks.Limits) { k.store.SetLimits(l) }
+func (m *packMaintainer) Limit(l blocks.Limits) { m.store.SetLimits(l) }
 
 // Space describes the space and the health of a node's blocks.
 type Space struct {
@@ -75,22 +75,22 @@ type Space struct {
 }
 
 // Space measures the store.
-func (k *packMaintainer) Space() (Space, error) {
-	stats := k.store.Stats()
-	free, err := k.store.FreeSpace()
+func (m *packMaintainer) Space() (Space, error) {
+	stats := m.store.Stats()
+	free, err := m.store.FreeSpace()
 	return Space{
 		Cached: stats.Cached, Free: free, Missing: stats.Missing, Damaged: stats.Damaged,
-		Repaired: stats.Repaired, FullIn: k.growth.fullIn(time.Now(), stats.Kept, free),
-		Verified: k.store.Verified(),
+		Repaired: stats.Repaired, FullIn: m.growth.fullIn(time.Now(), stats.Kept, free),
+		Verified: m.store.Verified(),
 	}, err
 }
 
 // FindLost looks for lost packs and repositories. A failure counts as a loss, and Serve logs it.
-func (k *packMaintainer) FindLost() { _ = k.store.FindLost() }
+func (m *packMaintainer) FindLost() { _ = m.store.FindLost() }
 
 // NearlyFull reports whether pins and files have nearly filled the space.
-func (k *packMaintainer) NearlyFull() (bool, error) {
-	short, err := k.store.Shortage()
+func (m *packMaintainer) NearlyFull() (bool, error) {
+	short, err := m.store.Shortage()
 	if err != nil {
 		return false, err
 	}
@@ -98,7 +98,7 @@ func (k *packMaintainer) NearlyFull() (bool, error) {
 }
 
 // Reachable returns an error while the volume of the packs is gone, so that every write fails.
-func (k *packMaintainer) Reachable() error { return k.store.Reachable() }
+func (m *packMaintainer) Reachable() error { return m.store.Reachable() }
 
 const (
 	// checkEvery is the interval between checks for low space and damaged blocks.
@@ -125,16 +125,16 @@ type MaintenanceHooks struct {
 }
 
 // Serve maintains the blocks until ctx ends.
-func (k *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
+func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	// Kubo has only cached the root of its files, so a full store would drop it. A failure is
 	// harmless.
-	_ = k.kuboRoots(ctx, func(root cid.Cid, _ Extent) error { return k.keepOrMarkMissing(root) })
-	relief := &k.store.Waiters
+	_ = m.kuboRoots(ctx, func(root cid.Cid, _ Extent) error { return m.keepOrMarkMissing(root) })
+	relief := &m.store.Waiters
 	full := relief.Open()
 	defer relief.Close()
 	makeSpace := func() error {
-		k.endPausedIfFull(ctx, u.EndPausedUploads)
-		return k.makeSpace(ctx, u.DropUnwanted)
+		m.endPausedIfFull(ctx, u.EndPausedUploads)
+		return m.makeSpace(ctx, u.DropUnwanted)
 	}
 	atOnce := make(chan struct{}, 1)
 	atOnce <- struct{}{}
@@ -147,26 +147,26 @@ func (k *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 			if err := relief.WakeAfter(makeSpace); err != nil {
 				return err
 			}
-			return k.updateGarbage(ctx, u)
+			return m.updateGarbage(ctx, u)
 		}},
-		{checkEvery, atOnce, func() error { return k.checkCopies(ctx, u.CheckFiles) }},
-		{checkEvery, nil, func() error { return k.CheckPins(ctx, u.DropUnwanted) }},
-		{checkEvery, nil, func() error { return k.repair(ctx) }},
-		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
-		{findLostEvery, nil, k.store.FindLost},
-		{checkEvery, nil, func() error { return k.scrub(ctx, u.VerifyEvery()) }},
-		{generationEvery, nil, func() error { _, err := k.store.NextGeneration(); return err }},
+		{checkEvery, atOnce, func() error { return m.checkCopies(ctx, u.CheckFiles) }},
+		{checkEvery, nil, func() error { return m.CheckPins(ctx, u.DropUnwanted) }},
+		{checkEvery, nil, func() error { return m.repair(ctx) }},
+		{checkEvery, nil, func() error { return m.store.Merge(ctx) }},
+		{findLostEvery, nil, m.store.FindLost},
+		{checkEvery, nil, func() error { return m.scrub(ctx, u.VerifyEvery()) }},
+		{generationEvery, nil, func() error { _, err := m.store.NextGeneration(); return err }},
 	}
 	var running sync.WaitGroup
 	for _, t := range tasks {
-		running.Go(func() { k.every(ctx, t.pause, t.now, t.do) })
+		running.Go(func() { m.every(ctx, t.pause, t.now, t.do) })
 	}
 	running.Wait()
 	return nil
 }
 
 // every calls f repeatedly until ctx ends. It logs an error when it differs from the last one.
-func (k *packMaintainer) every(ctx context.Context, pause time.Duration, now <-chan struct{},
+func (m *packMaintainer) every(ctx context.Context, pause time.Duration, now <-chan struct{},
 	f func() error) {
 	last := ""
 	tick := time.NewTicker(pause)
@@ -183,7 +183,7 @@ func (k *packMaintainer) every(ctx context.Context, pause time.Duration, now <-c
 			return
 		}
 		if err != nil && err.Error() != last {
-			k.log.Warn("block store maintenance failed; retrying", "error", err)
+			m.log.Warn("block store maintenance failed; retrying", "error", err)
 		}
 		last = fmt.Sprint(err)
 	}

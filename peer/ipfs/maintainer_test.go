@@ -30,9 +30,9 @@ func newMaintainer(t testing.TB, node *core.IpfsNode) (*packMaintainer, *LocalPi
 
 func noFiles(context.Context) error { return nil }
 
-func checkCopies(t testing.TB, k *packMaintainer) {
+func checkCopies(t testing.TB, m *packMaintainer) {
 	t.Helper()
-	testkit.Must(t, k.checkCopies(t.Context(), noFiles))
+	testkit.Must(t, m.checkCopies(t.Context(), noFiles))
 }
 
 func (tr tree) cids() []cid.Cid { return []cid.Cid{tr.root.Cid(), tr.left.Cid(), tr.right.Cid()} }

@@ -21,21 +21,21 @@ func newMarkedBlocks(snapshot *packs.IndexSnapshot) *markedBlocks {
 }
 
 // add adds a block, and reports whether it is known to have no links as dag-pb.
-func (r *markedBlocks) add(hash multihash.Multihash) (leaf bool) {
-	n, leaf := r.snapshot.Find(hash)
+func (b *markedBlocks) add(hash multihash.Multihash) (leaf bool) {
+	n, leaf := b.snapshot.Find(hash)
 	if n < 0 {
-		r.others.add(hash)
+		b.others.add(hash)
 	} else {
-		r.bits[n/64] |= 1 << (n % 64)
+		b.bits[n/64] |= 1 << (n % 64)
 	}
 	return leaf
 }
 
-func (r *markedBlocks) has(hash multihash.Multihash) bool {
-	if n, _ := r.snapshot.Find(hash); n >= 0 {
-		return r.bits[n/64]&(1<<(n%64)) != 0
+func (b *markedBlocks) has(hash multihash.Multihash) bool {
+	if n, _ := b.snapshot.Find(hash); n >= 0 {
+		return b.bits[n/64]&(1<<(n%64)) != 0
 	}
-	return r.others.has(hash)
+	return b.others.has(hash)
 }
 
 // blockSet is a set of blocks, whatever their codec. It may have most blocks of the store, so each
@@ -58,13 +58,13 @@ type blockSetShard struct {
 func newBlockSet() *blockSet { return &blockSet{seed: maphash.MakeSeed()} }
 
 // locate returns the digest of a block, and the part for it.
-func (m *blockSet) locate(hash multihash.Multihash) (uint64, *blockSetShard) {
-	digest := max(1, maphash.Bytes(m.seed, hash))
-	return digest, &m.parts[digest>>56]
+func (s *blockSet) locate(hash multihash.Multihash) (uint64, *blockSetShard) {
+	digest := max(1, maphash.Bytes(s.seed, hash))
+	return digest, &s.parts[digest>>56]
 }
 
-func (m *blockSet) add(hash multihash.Multihash) {
-	digest, part := m.locate(hash)
+func (s *blockSet) add(hash multihash.Multihash) {
+	digest, part := s.locate(hash)
 	if 5*(part.used+1) > 4*len(part.slots) {
 		part.grow()
 	}
@@ -74,27 +74,27 @@ func (m *blockSet) add(hash multihash.Multihash) {
 	}
 }
 
-func (m *blockSet) has(hash multihash.Multihash) bool {
-	digest, part := m.locate(hash)
+func (s *blockSet) has(hash multihash.Multihash) bool {
+	digest, part := s.locate(hash)
 	return part.used > 0 && *part.slotOf(digest) == digest
 }
 
 // slotOf returns the slot that has a digest, or the free one where it belongs.
-func (p *blockSetShard) slotOf(digest uint64) *uint64 {
-	i := int(uint32(digest) % uint32(len(p.slots)))
-	for p.slots[i] != digest && p.slots[i] != 0 {
-		i = (i + 1) % len(p.slots)
+func (s *blockSetShard) slotOf(digest uint64) *uint64 {
+	i := int(uint32(digest) % uint32(len(s.slots)))
+	for s.slots[i] != digest && s.slots[i] != 0 {
+		i = (i + 1) % len(s.slots)
 	}
-	return &p.slots[i]
+	return &s.slots[i]
 }
 
 // grow adds half as many slots.
-func (p *blockSetShard) grow() {
-	old := p.slots
-	p.slots = make([]uint64, max(4, len(old)*3/2))
+func (s *blockSetShard) grow() {
+	old := s.slots
+	s.slots = make([]uint64, max(4, len(old)*3/2))
 	for _, digest := range old {
 		if digest != 0 {
-			*p.slotOf(digest) = digest
+			*s.slotOf(digest) = digest
 		}
 	}
 }

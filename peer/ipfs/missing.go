@@ -24,20 +24,20 @@ var errNoMemberHasBlock = errors.New("no member has the block")
 // links to small subtrees. It reads absent blocks with links from the members, and stores none.
 //
 // It stops counting when the free space is exceeded. known is false if no member sends a block.
-func (k *packMaintainer) MissingBytes(ctx context.Context,
+func (m *packMaintainer) MissingBytes(ctx context.Context,
 	pins []clusterapi.Pin) (bytes uint64, known bool, err error) {
-	members, err := Members(k.node)
+	members, err := Members(m.node)
 	if err != nil {
 		return 0, false, err
 	}
-	free, err := k.store.FreeSpace()
+	free, err := m.store.FreeSpace()
 	if err != nil {
 		return 0, false, err
 	}
-	k.garbage.mu.Lock()
-	w := missingWalk{packMaintainer: k, source: members.NewSource(), found: k.garbage.found,
-		free: uint64(free + k.garbage.found.bytes), seen: k.pins.newVisits()}
-	k.garbage.mu.Unlock()
+	m.garbage.mu.Lock()
+	w := missingWalk{packMaintainer: m, source: members.NewSource(), found: m.garbage.found,
+		free: uint64(free + m.garbage.found.bytes), seen: m.pins.newVisits()}
+	m.garbage.mu.Unlock()
 	defer w.seen.Close()
 	w.seen.AnyVersion = true
 	ctx = blocks.CacheOnly(ctx) // so that a read does not mark the block as used

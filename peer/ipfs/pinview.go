@@ -108,12 +108,12 @@ func (v PinView) check(ctx context.Context, mode pin.Mode, names bool, key func(
 type cidsByKey map[string][]cid.Cid
 
 // take removes the CIDs of a key and returns a result for each.
-func (w cidsByKey) take(key string, how pin.Pinned) (results []pin.Pinned) {
-	for _, c := range w[key] {
+func (k cidsByKey) take(key string, how pin.Pinned) (results []pin.Pinned) {
+	for _, c := range k[key] {
 		how.Key = c
 		results = append(results, how)
 	}
-	delete(w, key)
+	delete(k, key)
 	return results
 }
 

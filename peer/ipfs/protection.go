@@ -88,7 +88,7 @@ func (*protectedStore) GCRequested(context.Context) bool { return false }
 type unlocker func()
 
 // Unlock implements blockstore.Unlocker.
-func (f unlocker) Unlock(context.Context) { f() }
+func (u unlocker) Unlock(context.Context) { u() }
 
 // gcRound has the generations that decide which blocks one collection may remove.
 type gcRound struct {

@@ -64,16 +64,16 @@ func (r *repairState) nextBatch(store *packs.Store, size int) ([]packs.MissingBl
 // repair fetches damaged and lost blocks again, from members first. If no peer sends a block,
 // repair forgets it unless a pin needs it. An add may have left it, for example. The delay between
 // attempts grows until new damage is found.
-func (k *packMaintainer) repair(ctx context.Context) error {
-	last := &k.repairs
-	missing := k.store.Stats().Missing
-	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
+func (m *packMaintainer) repair(ctx context.Context) error {
+	last := &m.repairs
+	missing := m.store.Stats().Missing
+	if missing == 0 || missing <= last.left && !last.due() && !m.urgent.Swap(false) {
 		return nil
 	}
-	repaired, err := k.fetchBatches(ctx)
-	last.left = k.store.Stats().Missing
+	repaired, err := m.fetchBatches(ctx)
+	last.left = m.store.Stats().Missing
 	if repaired > 0 {
-		k.log.Info("fetched damaged blocks again", "blocks", repaired, "left", last.left)
+		m.log.Info("fetched damaged blocks again", "blocks", repaired, "left", last.left)
 		last.retrySchedule = retrySchedule{}
 		return err
 	}
@@ -82,20 +82,20 @@ func (k *packMaintainer) repair(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = k.forgetUnreferenced(ctx)
-	last.left = k.store.Stats().Missing
+	err = m.forgetUnreferenced(ctx)
+	last.left = m.store.Stats().Missing
 	if err == nil && first && last.left > 0 {
-		k.log.Error("pinned blocks are damaged here and no other peer sends them", "blocks", last.left)
+		m.log.Error("pinned blocks are damaged here and no other peer sends them", "blocks", last.left)
 	}
 	return err
 }
 
 // fetchBatches fetches one batch of missing blocks after the other, while they make progress.
-func (k *packMaintainer) fetchBatches(ctx context.Context) (repaired int64, err error) {
-	before := k.store.Stats().Repaired
+func (m *packMaintainer) fetchBatches(ctx context.Context) (repaired int64, err error) {
+	before := m.store.Stats().Repaired
 	for {
-		err := k.fetchMissing(ctx)
-		now := k.store.Stats().Repaired - before
+		err := m.fetchMissing(ctx)
+		now := m.store.Stats().Repaired - before
 		if err != nil || now == repaired {
 			return now, err
 		}
@@ -105,8 +105,8 @@ func (k *packMaintainer) fetchBatches(ctx context.Context) (repaired int64, err 
 
 // fetchMissing fetches a batch of blocks from other nodes. A block may be private, so no gateway
 // is asked. The fetch of a damaged public pin asks them later.
-func (k *packMaintainer) fetchMissing(ctx context.Context) error {
-	wanted, err := k.repairs.nextBatch(k.store.Store, repairBatch)
+func (m *packMaintainer) fetchMissing(ctx context.Context) error {
+	wanted, err := m.repairs.nextBatch(m.store.Store, repairBatch)
 	if err != nil {
 		return err
 	}
@@ -115,34 +115,34 @@ func (k *packMaintainer) fetchMissing(ctx context.Context) error {
 	var hashing blockhash.Group
 	for _, b := range wanted {
 		g.Go(func() error {
-			if _, err := k.store.Store.Stored(b.Hash); err == nil { // the fetch of its pin was faster
+			if _, err := m.store.Store.Stored(b.Hash); err == nil { // the fetch of its pin was faster
 				return nil
 			}
 			ctx, leave := hashing.Join(fetching)
 			defer leave()
 			ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 			defer cancel()
-			block, err := k.node.Exchange.GetBlock(ctx, cid.NewCidV1(b.Codec, b.Hash))
+			block, err := m.node.Exchange.GetBlock(ctx, cid.NewCidV1(b.Codec, b.Hash))
 			if err != nil {
 				return fetching.Err()
 			}
-			return k.node.Blockstore.Put(fetching, block)
+			return m.node.Blockstore.Put(fetching, block)
 		})
 	}
 	return g.Wait()
 }
 
 // forgetUnreferenced forgets the missing blocks unless a pin, file or running upload needs them.
-func (k *packMaintainer) forgetUnreferenced(ctx context.Context) error {
-	r, err := k.pins.guard.begin(ctx, 0)
+func (m *packMaintainer) forgetUnreferenced(ctx context.Context) error {
+	r, err := m.pins.guard.begin(ctx, 0)
 	if err != nil {
 		return err
 	}
-	needed, err := k.findLost(ctx)
+	needed, err := m.findLost(ctx)
 	if err != nil {
 		return fmt.Errorf("find out which missing blocks are needed: %w", err)
 	}
-	return k.store.ForgetMissing(packs.Garbage{Before: r.before,
+	return m.store.ForgetMissing(packs.Garbage{Before: r.before,
 		Spared: func(hash multihash.Multihash) bool {
 			return needed.has(hash) && !dags.IsInline(cid.NewCidV1(cid.Raw, hash))
 		}})

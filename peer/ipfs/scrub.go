@@ -18,7 +18,7 @@ const (
 )
 
 // scrub checks the packs that are due. If every is 0 it checks none.
-func (k *packMaintainer) scrub(ctx context.Context, every time.Duration) error {
+func (m *packMaintainer) scrub(ctx context.Context, every time.Duration) error {
 	if every == 0 {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (k *packMaintainer) scrub(ctx context.Context, every time.Duration) error {
 		return limit.WaitN(ctx, min(bytes, scrubRate))
 	}
 	for {
-		again, err := k.store.VerifyNext(ctx, every, pace)
+		again, err := m.store.VerifyNext(ctx, every, pace)
 		if err != nil || again > 0 {
 			return err
 		}
@@ -43,17 +43,17 @@ type Verification struct {
 
 // Verify reads all blocks from the disk. With repair it then waits until the damaged ones are
 // fetched from other nodes, or no more arrive.
-func (k *packMaintainer) Verify(ctx context.Context, repair bool,
+func (m *packMaintainer) Verify(ctx context.Context, repair bool,
 	progress func(Verification)) error {
 	var last packs.Progress
-	before := k.store.Stats().Repaired
+	before := m.store.Stats().Repaired
 	report := func() int64 {
-		now := k.store.Stats()
+		now := m.store.Stats()
 		progress(Verification{last, now.Missing, now.Repaired - before})
 		return now.Missing
 	}
 	asFastAsPossible := func(ctx context.Context, _ int) error { return ctx.Err() }
-	err := k.store.Verify(ctx, asFastAsPossible, func(p packs.Progress) { last = p; report() })
+	err := m.store.Verify(ctx, asFastAsPossible, func(p packs.Progress) { last = p; report() })
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (k *packMaintainer) Verify(ctx context.Context, repair bool,
 	if !repair || left == 0 {
 		return nil
 	}
-	k.urgent.Store(true)
+	m.urgent.Store(true)
 	for left > 0 && time.Since(since) < repairStall {
 		if !syncs.Sleep(ctx, time.Second) {
 			return ctx.Err()

@@ -64,24 +64,24 @@ func (a *generationAges) note(now time.Time, generation uint32) uint32 {
 }
 
 // endPausedIfFull ends paused uploads if the store has no free space. A new search is then due.
-func (k *packMaintainer) endPausedIfFull(ctx context.Context,
+func (m *packMaintainer) endPausedIfFull(ctx context.Context,
 	endPaused func(context.Context) bool) {
-	shortage, _ := k.store.Shortage() // makeSpace returns the error
-	if (shortage.Full || k.store.Waiters.Any()) && endPaused(ctx) {
-		k.emptySearch = emptySearch{}
+	shortage, _ := m.store.Shortage() // makeSpace returns the error
+	if (shortage.Full || m.store.Waiters.Any()) && endPaused(ctx) {
+		m.emptySearch = emptySearch{}
 	}
 }
 
 // makeSpace removes unreferenced blocks when pins and files have nearly filled the space. Cached
 // blocks count as free, because the store evicts them automatically.
-func (k *packMaintainer) makeSpace(ctx context.Context,
+func (m *packMaintainer) makeSpace(ctx context.Context,
 	dropUnwanted func(context.Context) error) error {
-	k.growth.note(time.Now(), k.store.Stats().Kept)
-	shortage, err := k.store.Shortage()
+	m.growth.note(time.Now(), m.store.Stats().Kept)
+	shortage, err := m.store.Shortage()
 	if err != nil {
 		return err
 	}
-	if k.store.Waiters.Any() { // one write may need more than the free space that counts as enough
+	if m.store.Waiters.Any() { // one write may need more than the free space that counts as enough
 		shortage.Least = max(shortage.Least, 1)
 		shortage.Most = max(shortage.Most, 1)
 	}
@@ -89,10 +89,10 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 	if short <= 0 {
 		return nil
 	}
-	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
-		pins:  k.pins.pinner.table.removed.Load(),
-		bytes: k.pins.weighRemovals(ctx), all: shortage.Full || k.store.Waiters.Any()}
-	last := k.emptySearch
+	now := emptySearch{at: time.Now(), kept: m.store.Stats().Kept,
+		pins:  m.pins.pinner.table.removed.Load(),
+		bytes: m.pins.weighRemovals(ctx), all: shortage.Full || m.store.Waiters.Any()}
+	last := m.emptySearch
 	// While there is free space, removals matter only as a share of the store.
 	fewRemovals := now.pins == last.pins ||
 		!now.all && float64(now.bytes-last.bytes) < releasedShare*float64(now.kept)
@@ -103,31 +103,31 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 		}
 		now.repeats = last.repeats + 1
 	}
-	if err := k.prepareWalk(ctx, dropUnwanted); err != nil {
+	if err := m.prepareWalk(ctx, dropUnwanted); err != nil {
 		return err
 	}
 	began := time.Now()
-	freed, err := k.free(ctx, shortage.Most, now.all)
+	freed, err := m.free(ctx, shortage.Most, now.all)
 	if err != nil {
 		return err
 	}
 	if freed > 0 {
-		k.log.Info("removed unreferenced blocks", "freed", freed, "wanted", short, "took",
+		m.log.Info("removed unreferenced blocks", "freed", freed, "wanted", short, "took",
 			time.Since(began))
 	}
 	now.took = time.Since(began)
-	k.emptySearch = now
+	m.emptySearch = now
 	if freed >= short/2 {
-		k.emptySearch = emptySearch{}
+		m.emptySearch = emptySearch{}
 	}
 	return nil
 }
 
 // prepareWalk removes the unwanted local pins. It fails at once while no walk may run, because the
 // removal would then read all pins in vain.
-func (k *packMaintainer) prepareWalk(ctx context.Context,
+func (m *packMaintainer) prepareWalk(ctx context.Context,
 	dropUnwanted func(context.Context) error) error {
-	if err := k.pins.mayCollect(); err != nil {
+	if err := m.pins.mayCollect(); err != nil {
 		return err
 	}
 	if err := dropUnwanted(ctx); err != nil {
@@ -138,25 +138,25 @@ func (k *packMaintainer) prepareWalk(ctx context.Context,
 
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
 // number of freed bytes. Unless all is true, it keeps recent blocks.
-func (k *packMaintainer) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
-	err = k.removeReleasedAndSweep(ctx, func(g packs.Garbage) (err error) {
-		if old := k.ages.note(time.Now(), g.Before); !all {
+func (m *packMaintainer) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
+	err = m.removeReleasedAndSweep(ctx, func(g packs.Garbage) (err error) {
+		if old := m.ages.note(time.Now(), g.Before); !all {
 			g.Before = min(g.Before, old)
 		}
-		freed, err = k.store.Free(ctx, g, bytes)
+		freed, err = m.store.Free(ctx, g, bytes)
 		return err
 	})
 	return freed, err
 }
 
 // CheckPins finds missing blocks of pins and files after the index was built anew. Serve calls it.
-func (k *packMaintainer) CheckPins(ctx context.Context,
+func (m *packMaintainer) CheckPins(ctx context.Context,
 	dropUnwanted func(context.Context) error) error {
-	doubtful, err := k.store.Untrusted()
-	if err != nil || !doubtful || !k.checkRetry.due() {
+	doubtful, err := m.store.Untrusted()
+	if err != nil || !doubtful || !m.checkRetry.due() {
 		return err
 	}
-	if k.pins.mayCollect() != nil { // dropUnwanted would read all pins in vain
+	if m.pins.mayCollect() != nil { // dropUnwanted would read all pins in vain
 		return nil
 	}
 	err = dropUnwanted(ctx)
@@ -164,13 +164,13 @@ func (k *packMaintainer) CheckPins(ctx context.Context,
 		return nil // a new peer waits for its cluster
 	}
 	if err == nil {
-		_, err = k.findLost(ctx)
+		_, err = m.findLost(ctx)
 	}
 	if err != nil {
-		k.checkRetry.failed()
+		m.checkRetry.failed()
 		return fmt.Errorf("look for lost blocks of pins: %w", err)
 	}
-	return k.store.MarkTrusted()
+	return m.store.MarkTrusted()
 }
 
 const (
@@ -201,11 +201,11 @@ func (w *freeSpaceWatch) note(removed uint64, free, kept int64) bool {
 }
 
 // WatchFreeSpace calls gained whenever a pin that did not fit may fit now, until ctx ends.
-func (k *packMaintainer) WatchFreeSpace(ctx context.Context, gained func()) error {
+func (m *packMaintainer) WatchFreeSpace(ctx context.Context, gained func()) error {
 	var w freeSpaceWatch
 	for syncs.Tick(ctx, freeSpaceEvery) {
-		free, _ := k.store.FreeSpace() // Serve logs the error
-		if w.note(k.pins.pinner.table.removed.Load(), free, k.store.Stats().Kept) {
+		free, _ := m.store.FreeSpace() // Serve logs the error
+		if w.note(m.pins.pinner.table.removed.Load(), free, m.store.Stats().Kept) {
 			gained()
 		}
 	}

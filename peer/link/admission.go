@@ -131,9 +131,9 @@ type singleConnHost struct {
 }
 
 // NewStream implements host.Host. The deadline of ctx applies to the whole stream.
-func (o singleConnHost) NewStream(ctx context.Context, _ peer.ID,
+func (h singleConnHost) NewStream(ctx context.Context, _ peer.ID,
 	protocols ...protocol.ID) (network.Stream, error) {
-	s, err := o.conn.NewStream(ctx)
+	s, err := h.conn.NewStream(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("open stream: %w", err)
 	}

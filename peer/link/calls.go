@@ -171,7 +171,7 @@ func (c *Calls) Transport() http.RoundTripper {
 type closeAfterUpload struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
-func (t closeAfterUpload) RoundTrip(req *http.Request) (*http.Response, error) {
+func (c closeAfterUpload) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Body != nil && req.Body != http.NoBody && req.GetBody == nil {
 		closing := *req
 		closing.Close = true
@@ -180,7 +180,7 @@ func (t closeAfterUpload) RoundTrip(req *http.Request) (*http.Response, error) {
 	if pipe, ok := req.Body.(*io.PipeReader); ok {
 		req = req.WithContext(closeWithStream(req.Context(), pipe))
 	}
-	return t.RoundTripper.RoundTrip(req)
+	return c.RoundTripper.RoundTrip(req)
 }
 
 // closeWithStream returns the context for a request whose body closes when its stream does. After a

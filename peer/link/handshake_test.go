@@ -148,5 +148,5 @@ type cannedConn struct {
 	in io.Reader
 }
 
-func (a cannedConn) Read(b []byte) (int, error)  { return a.in.Read(b) }
-func (a cannedConn) Write(b []byte) (int, error) { return len(b), nil }
+func (c cannedConn) Read(b []byte) (int, error)  { return c.in.Read(b) }
+func (c cannedConn) Write(b []byte) (int, error) { return len(b), nil }

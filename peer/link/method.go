@@ -74,25 +74,25 @@ func NewMethod[Q, A any](m Members, path string, timeout time.Duration,
 }
 
 // Call returns the reply of one member, which may be this peer.
-func (q *Method[Q, A]) Call(ctx context.Context, id peer.ID, in Q) (out A, err error) {
-	if q.timeout > 0 {
+func (m *Method[Q, A]) Call(ctx context.Context, id peer.ID, in Q) (out A, err error) {
+	if m.timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, q.timeout)
+		ctx, cancel = context.WithTimeout(ctx, m.timeout)
 		defer cancel()
 	}
-	if id == q.members.ID() && q.handle != nil {
-		return q.handle(ctx, in)
+	if id == m.members.ID() && m.handle != nil {
+		return m.handle(ctx, in)
 	}
-	target := q.path
+	target := m.path
 	body, err := encode(in)
 	if err == nil && inURL[Q]() {
 		target, err = withParameters(target, body)
 		body = nil
 	}
 	if err != nil {
-		return out, fmt.Errorf("encode the question %s: %w", q.path, err)
+		return out, fmt.Errorf("encode the question %s: %w", m.path, err)
 	}
-	body, err = Post(ctx, q.members.Transport(), id, target, body)
+	body, err = Post(ctx, m.members.Transport(), id, target, body)
 	if err != nil || isEmpty[A]() {
 		return out, err
 	}
@@ -111,21 +111,21 @@ type Reply[A any] struct {
 }
 
 // Label returns the member's name, or its ID if it has no name.
-func (a Reply[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
+func (r Reply[A]) Label() string { return cmp.Or(r.Name, r.ID.String()) }
 
 // CallAll calls all members concurrently, and sorts their replies by name. It fails only if this
 // peer cannot list the members.
-func (q *Method[Q, A]) CallAll(ctx context.Context, in Q) ([]Reply[A], error) {
-	return q.callAllBut(ctx, "", in)
+func (m *Method[Q, A]) CallAll(ctx context.Context, in Q) ([]Reply[A], error) {
+	return m.callAllBut(ctx, "", in)
 }
 
 // CallOthers calls all members except this peer, in the same way as CallAll.
-func (q *Method[Q, A]) CallOthers(ctx context.Context, in Q) ([]Reply[A], error) {
-	return q.callAllBut(ctx, q.members.ID(), in)
+func (m *Method[Q, A]) CallOthers(ctx context.Context, in Q) ([]Reply[A], error) {
+	return m.callAllBut(ctx, m.members.ID(), in)
 }
 
-func (q *Method[Q, A]) callAllBut(ctx context.Context, skip peer.ID, in Q) ([]Reply[A], error) {
-	names, err := q.members.MemberNames(ctx)
+func (m *Method[Q, A]) callAllBut(ctx context.Context, skip peer.ID, in Q) ([]Reply[A], error) {
+	names, err := m.members.MemberNames(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the members: %w", err)
 	}
@@ -134,13 +134,13 @@ func (q *Method[Q, A]) callAllBut(ctx context.Context, skip peer.ID, in Q) ([]Re
 		return cmp.Or(cmp.Compare(names[a], names[b]), cmp.Compare(a, b))
 	})
 	return syncs.Parallel(ids, func(id peer.ID) Reply[A] {
-		value, err := q.Call(ctx, id, in)
+		value, err := m.Call(ctx, id, in)
 		return Reply[A]{id, names[id], value, err}
 	}), nil
 }
 
 // serve handles another member's call.
-func (q *Method[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
+func (m *Method[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	var in Q
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRequestBytes))
 	if inURL[Q]() {
@@ -153,7 +153,7 @@ func (q *Method[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "invalid question: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	out, err := q.handle(r.Context(), in)
+	out, err := m.handle(r.Context(), in)
 	if err == nil {
 		body, err = encode(out)
 	}

@@ -35,22 +35,22 @@ type pskUpgrader struct {
 }
 
 // Upgrade implements transport.Upgrader for outgoing connections.
-func (g pskUpgrader) Upgrade(ctx context.Context, t transport.Transport, raw manet.Conn,
+func (u pskUpgrader) Upgrade(ctx context.Context, t transport.Transport, raw manet.Conn,
 	dir network.Direction, id peer.ID, scope network.ConnManagementScope) (
 	transport.CapableConn, error) {
-	conn := newPSKConn(raw, g.secrets)
+	conn := newPSKConn(raw, u.secrets)
 	if dir == network.DirOutbound {
 		conn.setup.Do(func() {
-			conn.inner, conn.err = pnet.NewProtectedConn(g.secrets.Current(), conn.wire)
+			conn.inner, conn.err = pnet.NewProtectedConn(u.secrets.Current(), conn.wire)
 		})
 	}
-	return g.Upgrader.Upgrade(ctx, t, conn, dir, id, scope)
+	return u.Upgrader.Upgrade(ctx, t, conn, dir, id, scope)
 }
 
 // UpgradeGatedMaListener implements transport.Upgrader for incoming connections.
-func (g pskUpgrader) UpgradeGatedMaListener(t transport.Transport,
+func (u pskUpgrader) UpgradeGatedMaListener(t transport.Transport,
 	l transport.GatedMaListener) transport.Listener {
-	return g.Upgrader.UpgradeGatedMaListener(t, pskListener{l, g.secrets})
+	return u.Upgrader.UpgradeGatedMaListener(t, pskListener{l, u.secrets})
 }
 
 type pskListener struct {

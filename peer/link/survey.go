@@ -60,8 +60,8 @@ func (s *Survey[T]) Collect(ctx context.Context) (Replies[T], error) {
 }
 
 // areFrom reports whether the replies are those of exactly the given members.
-func (a Replies[T]) areFrom(members map[peer.ID]string) bool {
-	return len(members) == len(a.All) && !slices.ContainsFunc(a.All, func(one Reply[T]) bool {
+func (r Replies[T]) areFrom(members map[peer.ID]string) bool {
+	return len(members) == len(r.All) && !slices.ContainsFunc(r.All, func(one Reply[T]) bool {
 		_, isMember := members[one.ID]
 		return !isMember
 	})

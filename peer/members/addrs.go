@@ -15,11 +15,11 @@ import (
 // knownAddrs returns this peer's addresses, and the addresses of the peers that have sent it a
 // hello recently. Each address ends with its peer's ID. It omits the peers that the receiver
 // reaches.
-func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []clusterapi.Multiaddr {
+func (cs *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []clusterapi.Multiaddr {
 	// The conversion fails only for an empty peer ID, and a host always has an ID.
 	all, _ := peer.AddrInfoToP2pAddrs(&self)
-	reported := t.get(receiver).linksByID()
-	for id, c := range t.all() {
+	reported := cs.get(receiver).linksByID()
+	for id, c := range cs.all() {
 		if id == receiver || reported[id].Up || time.Now().After(c.expiry()) {
 			continue
 		}

@@ -116,21 +116,21 @@ func (b *AddressBook) readCurrent(ctx context.Context) (map[peer.ID]member, erro
 
 // MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows
 // only itself.
-func (p *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
-	names := map[peer.ID]string{p.o.Host.ID(): p.o.Name}
-	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+func (m *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
+	names := map[peer.ID]string{m.o.Host.ID(): m.o.Name}
+	ids, err := m.o.Consensus.RaftConfig.Peers(ctx)
 	if errors.Is(err, consensus.ErrNotMember) {
 		return names, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
-	book, err := p.Book.readLocal(ctx)
+	book, err := m.Book.readLocal(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range ids {
-		if id != p.o.Host.ID() {
+		if id != m.o.Host.ID() {
 			// The name is empty for a member that has no record yet.
 			names[id] = book[id].Name
 		}
@@ -159,19 +159,19 @@ func (b *AddressBook) Count(ctx context.Context) (n Count) {
 }
 
 // announce keeps this peer's own record up to date until ctx ends. It writes only on a change.
-func (p *Membership) announce(ctx context.Context) error {
+func (m *Membership) announce(ctx context.Context) error {
 	select {
-	case <-p.o.Consensus.Ready(ctx):
+	case <-m.o.Consensus.Ready(ctx):
 	case <-ctx.Done():
 		return nil
 	}
 	for {
 		// Finish the upgrade of a newly founded cluster before writing this peer's record. Otherwise the
 		// cluster would briefly report that it can be rolled back to the previous release.
-		err := errors.Join(p.finishNewCluster(ctx), p.finishPreviousUpgrade(ctx), p.Book.Announce(ctx))
+		err := errors.Join(m.finishNewCluster(ctx), m.finishPreviousUpgrade(ctx), m.Book.Announce(ctx))
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
-			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
+			m.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 			// Retry soon, because a new member is not ready until its record is written.
 			pause = bookInterval
 		}

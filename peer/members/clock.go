@@ -15,13 +15,13 @@ import (
 // A member's clock is the time in its latest hello plus the time that has passed here since. That
 // interval is measured on the monotonic clock, so even an old hello stays usable. A peer that is
 // alone, or has received no hello since its start, has only its own clock.
-func (p *Membership) Now() time.Time {
+func (m *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}
 	// Outside a cluster Peers fails, and Now uses only this peer's clock.
-	members, _ := p.o.Consensus.RaftConfig.Peers(context.Background())
+	members, _ := m.o.Consensus.RaftConfig.Peers(context.Background())
 	for _, id := range members {
-		if c := p.Contacts.get(id); c.known() {
+		if c := m.Contacts.get(id); c.known() {
 			clocks = append(clocks, c.clock(now))
 		}
 	}
@@ -30,15 +30,15 @@ func (p *Membership) Now() time.Time {
 
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
 // it has received any hello.
-func (p *Membership) KnowsTime() bool {
-	return p.Contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.RaftConfig.Voters())
+func (m *Membership) KnowsTime() bool {
+	return m.Contacts.hasMajority(m.o.Host.ID(), m.o.Consensus.RaftConfig.Voters())
 }
 
 // hasMajority reports whether this peer has hellos from a majority of voters, counting itself.
-func (t *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
+func (cs *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 	known := 0
 	for _, id := range voters {
-		if id == self || t.get(id).known() {
+		if id == self || cs.get(id).known() {
 			known++
 		}
 	}
@@ -46,7 +46,7 @@ func (t *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 }
 
 // clock estimates the current time on the clock of the hello's sender.
-func (g receivedHello) clock(now time.Time) time.Time { return g.Time.Add(now.Sub(g.received)) }
+func (h receivedHello) clock(now time.Time) time.Time { return h.Time.Add(now.Sub(h.received)) }
 
 // median returns the middle time, or the earlier of two middle times, without a monotonic reading.
 func median(clocks []time.Time) time.Time {

@@ -54,17 +54,17 @@ type refusedClone struct {
 
 // notice returns the value for Hello.Clone, which tells the accepted process that its clone was
 // refused. It returns nil if no clone was refused within helloTTL.
-func (t refusedClone) notice() *CloneNotice {
-	if time.Since(t.refusedAt) >= helloTTL {
+func (c refusedClone) notice() *CloneNotice {
+	if time.Since(c.refusedAt) >= helloTTL {
 		return nil
 	}
-	return &CloneNotice{At: t.ip}
+	return &CloneNotice{At: c.ip}
 }
 
 // storeClone records that a clone of a peer was refused. It returns true unless a clone of that
 // peer was already refused within helloTTL.
-func (t *Contacts) storeClone(id peer.ID, ip string) (first bool) {
-	t.update(id, func(c *contact) {
+func (cs *Contacts) storeClone(id peer.ID, ip string) (first bool) {
+	cs.update(id, func(c *contact) {
 		first = c.clone.notice() == nil
 		c.clone = refusedClone{ip, time.Now()}
 	})
@@ -99,17 +99,17 @@ func (g *cloneGuard) noteOwnClone(notice *CloneNotice) {
 // and log would displace those of the cluster.
 //
 // The connection of a refused clone stays open, because a hello must tell the clone to stop.
-func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
+func (m *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 	var record member
 	// A clone may connect while the earlier process with its ID has no connection: just after this
 	// peer's start, or while that process reconnects. In those cases, also look for the earlier
 	// process at the addresses in the address book.
-	if id := conn.RemotePeer(); !admittedBefore || p.Contacts.get(id).clone.notice() != nil {
+	if id := conn.RemotePeer(); !admittedBefore || m.Contacts.get(id).clone.notice() != nil {
 		// If the address book is unreadable, only the open connections are searched for a clone.
-		book, _ := p.Book.readLocal(context.Background())
+		book, _ := m.Book.readLocal(context.Background())
 		record = book[id]
 	}
-	return p.clones.startedFirst(conn, record) && p.admitsRelease(conn)
+	return m.clones.startedFirst(conn, record) && m.admitsRelease(conn)
 }
 
 // startedFirst reports whether the process behind a connection has no earlier clone. It looks for
@@ -227,22 +227,22 @@ func (g *cloneGuard) refuseIfRunning(caller peer.ID) Refusal {
 // A caller with cluster data has been replaced by a copy of its disk, which is now that member. The
 // caller's data is outdated, so it is refused even while the member is stopped. A caller without
 // cluster data has merely lost that data, and is refused only while the member runs.
-func (p *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
+func (m *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
 	book map[peer.ID]member) Refusal {
-	joining := p.Contacts.get(caller)
-	if !joining.known() || p.o.Consensus.RaftConfig.IsMember(caller) {
+	joining := m.Contacts.get(caller)
+	if !joining.known() || m.o.Consensus.RaftConfig.IsMember(caller) {
 		return Refusal{}
 	}
-	for _, id := range p.sortedMembers(ctx) {
-		if p.Contacts.nodeOf(id, book) != joining.Node {
+	for _, id := range m.sortedMembers(ctx) {
+		if m.Contacts.nodeOf(id, book) != joining.Node {
 			continue
 		}
-		if !joining.HasState && id != p.o.Host.ID() {
-			if alive, _ := p.clones.liveProcesses(id); len(alive) == 0 {
+		if !joining.HasState && id != m.o.Host.ID() {
+			if alive, _ := m.clones.liveProcesses(id); len(alive) == 0 {
 				continue
 			}
 		}
-		p.o.Logger.Error("refused a peer whose IPFS node has the identity of a member's node",
+		m.o.Logger.Error("refused a peer whose IPFS node has the identity of a member's node",
 			"peer", caller, "first", id)
 		return Refusal{Clone: true, Refused: fmt.Sprintf("member %s has the IPFS node of this peer, "+
 			"and its place in the cluster; only if that member is lost for good, run "+

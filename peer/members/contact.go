@@ -53,34 +53,34 @@ type Contacts struct {
 }
 
 // get returns a snapshot of a contact.
-func (t *Contacts) get(id peer.ID) contact {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.byID[id]
+func (cs *Contacts) get(id peer.ID) contact {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.byID[id]
 }
 
 // all returns snapshots of all contacts.
-func (t *Contacts) all() map[peer.ID]contact {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return maps.Clone(t.byID)
+func (cs *Contacts) all() map[peer.ID]contact {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return maps.Clone(cs.byID)
 }
 
 // update applies a function to a peer's contact while it holds the lock. The function must not
 // block.
-func (t *Contacts) update(id peer.ID, change func(*contact)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byID == nil {
-		t.byID = make(map[peer.ID]contact)
+func (cs *Contacts) update(id peer.ID, change func(*contact)) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.byID == nil {
+		cs.byID = make(map[peer.ID]contact)
 	}
-	c := t.byID[id]
+	c := cs.byID[id]
 	change(&c)
-	t.byID[id] = c
+	cs.byID[id] = c
 }
 
-func (t *Contacts) storeHello(id peer.ID, hello Hello) {
-	t.update(id, func(c *contact) {
+func (cs *Contacts) storeHello(id peer.ID, hello Hello) {
+	cs.update(id, func(c *contact) {
 		c.receivedHello = receivedHello{Hello: hello, received: time.Now()}
 		c.awaitedSince = time.Time{}
 		c.rejection = rejection{}
@@ -88,32 +88,32 @@ func (t *Contacts) storeHello(id peer.ID, hello Hello) {
 }
 
 // setFollowed records for which peers Membership.follow runs a loop.
-func (t *Contacts) setFollowed(ids []peer.ID) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (cs *Contacts) setFollowed(ids []peer.ID) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
 	followed := make(map[peer.ID]chan struct{}, len(ids))
 	for _, id := range ids {
-		followed[id] = t.followed[id]
+		followed[id] = cs.followed[id]
 		if followed[id] == nil {
 			followed[id] = make(chan struct{}, 1)
 		}
 	}
-	t.followed = followed
+	cs.followed = followed
 }
 
 // followedIDs lists the peers for which Membership.follow runs a loop, sorted by ID.
-func (t *Contacts) followedIDs() []peer.ID {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Sorted(maps.Keys(t.followed))
+func (cs *Contacts) followedIDs() []peer.ID {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return slices.Sorted(maps.Keys(cs.followed))
 }
 
 // wakeups returns the channel that wakes a peer's Membership.follow loop, or nil if none runs.
-func (t *Contacts) wakeups(id peer.ID) chan struct{} {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.followed[id]
+func (cs *Contacts) wakeups(id peer.ID) chan struct{} {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.followed[id]
 }
 
 // wake makes a peer's Membership.follow loop check its connection and hello now, if a loop runs.
-func (t *Contacts) wake(id peer.ID) { syncs.Notify(t.wakeups(id)) }
+func (cs *Contacts) wake(id peer.ID) { syncs.Notify(cs.wakeups(id)) }

@@ -238,8 +238,8 @@ func (d *discoverer) neighbours() (all []neighbour, complete bool) {
 
 // whyUnreachable returns the error of this peer's latest hello to another peer, or errNotConnected
 // if there is no connection. Otherwise it returns nil.
-func (t *Contacts) whyUnreachable(id peer.ID, c contact) error {
-	if c.failure == nil && !t.Connected(id) {
+func (cs *Contacts) whyUnreachable(id peer.ID, c contact) error {
+	if c.failure == nil && !cs.Connected(id) {
 		return errNotConnected
 	}
 	return c.failure

@@ -30,15 +30,15 @@ func departuresIn(state *consensus.Consensus) records.Table[departure] {
 }
 
 // SetDraining starts or cancels a drain, which moves a member's pins to the other members.
-func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
+func (m *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
 	verb := "drain"
 	if !draining {
 		verb = "stop draining"
 	}
 	consensus.Describe(ctx, "%s the member %s", verb, id)
-	table := departuresIn(p.o.Consensus)
-	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		if !p.o.Consensus.RaftConfig.IsMember(id) {
+	table := departuresIn(m.o.Consensus)
+	_, err := m.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+		if !m.o.Consensus.RaftConfig.IsMember(id) {
 			return nil, httperr.With(http.StatusNotFound, fmt.Errorf("%s is not a member", id))
 		}
 		r, err := table.Get(ctx, id.String())
@@ -46,7 +46,7 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 		case err != nil:
 			return nil, err
 		case draining && r.Revision == 0:
-			r.Value.Since = p.Now()
+			r.Value.Since = m.Now()
 		// This peer knows of no drain to cancel, but its state may be stale. Writing and deleting the
 		// drain's entry changes nothing, but makes the commit conflict if such an entry exists.
 		case !draining && r.Revision == 0:
@@ -63,9 +63,9 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 }
 
 // recordNewID records that a member's pins belong to newID, under which its disk has rejoined.
-func (p *Membership) recordNewID(ctx context.Context, id, newID peer.ID) error {
-	op := departuresIn(p.o.Consensus).Put(id.String(), departure{Since: p.Now(), NewID: newID})
-	if err := records.Commit(ctx, p.o.Consensus, op); err != nil {
+func (m *Membership) recordNewID(ctx context.Context, id, newID peer.ID) error {
+	op := departuresIn(m.o.Consensus).Put(id.String(), departure{Since: m.Now(), NewID: newID})
+	if err := records.Commit(ctx, m.o.Consensus, op); err != nil {
 		return fmt.Errorf("record the heir of %s: %w", id, err)
 	}
 	return nil
@@ -74,8 +74,8 @@ func (p *Membership) recordNewID(ctx context.Context, id, newID peer.ID) error {
 // ForgetDeparted deletes the entries that mark former members as giving up their pins, so that a
 // peer is not draining when it is added again. The parameter listed has the peers that pins still
 // name as holders. For those peers, it keeps an entry that names the new ID that inherits the pins.
-func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
-	table := departuresIn(p.o.Consensus)
+func (m *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
+	table := departuresIn(m.o.Consensus)
 	all, err := table.All(consensus.WithStale(ctx))
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	var ops []pinset.Op
 	for _, r := range all {
 		id, err := peer.Decode(r.ID)
-		if err == nil && !p.o.Consensus.RaftConfig.IsMember(id) &&
+		if err == nil && !m.o.Consensus.RaftConfig.IsMember(id) &&
 			(r.Value.NewID == "" || !slices.Contains(listed, id)) {
 			ops = append(ops, table.Delete(r))
 		}
@@ -91,7 +91,7 @@ func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	if len(ops) == 0 {
 		return nil
 	}
-	return records.Commit(consensus.WithActor(ctx, consensus.ByCluster), p.o.Consensus, ops...)
+	return records.Commit(consensus.WithActor(ctx, consensus.ByCluster), m.o.Consensus, ops...)
 }
 
 // DrainingMembers returns the members that give up their pins, from this peer's applied state.

@@ -39,26 +39,26 @@ const (
 
 // followAll runs a loop for each peer that peersToFollow lists, until ctx ends. An error means that
 // this peer must stop.
-func (p *Membership) followAll(ctx context.Context) error {
-	loops, ctx := newLoopSet(ctx, p.follow)
+func (m *Membership) followAll(ctx context.Context) error {
+	loops, ctx := newLoopSet(ctx, m.follow)
 	var book map[peer.ID]member
 	var readAt uint64 // the applied index before book was read
 	for {
-		if applied := p.o.Consensus.Applied(); book == nil || applied != readAt {
+		if applied := m.o.Consensus.Applied(); book == nil || applied != readAt {
 			var err error
-			if book, err = p.Book.readLocal(ctx); err != nil && ctx.Err() == nil {
+			if book, err = m.Book.readLocal(ctx); err != nil && ctx.Err() == nil {
 				return errors.Join(err, loops.stop())
 			}
 			readAt = applied
 			for id, record := range book {
-				logging.NameMember(p.o.Logger, id.String(), record.Name)
+				logging.NameMember(m.o.Logger, id.String(), record.Name)
 			}
 		}
-		p.admitNodes(book)
-		ids := p.peersToFollow(ctx, book)
-		p.Contacts.setFollowed(ids)
+		m.admitNodes(book)
+		ids := m.peersToFollow(ctx, book)
+		m.Contacts.setFollowed(ids)
 		loops.runFor(ids)
-		if !sleep(ctx, syncs.UntilTick(bookInterval), p.Contacts.newPeers) {
+		if !sleep(ctx, syncs.UntilTick(bookInterval), m.Contacts.newPeers) {
 			return loops.stop()
 		}
 	}
@@ -66,28 +66,28 @@ func (p *Membership) followAll(ctx context.Context) error {
 
 // peersToFollow lists the other members, the peers in the address book that are not removed, and
 // the neighbours. Before founding, it includes the proposed first members.
-func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member) []peer.ID {
+func (m *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member) []peer.ID {
 	// If this peer is in no cluster, Peers fails, and there are no members to follow.
-	ids, _ := p.o.Consensus.RaftConfig.Peers(ctx)
-	if !p.o.Consensus.HasState() {
-		ids = append(ids, p.o.Ballot.Vote()...)
+	ids, _ := m.o.Consensus.RaftConfig.Peers(ctx)
+	if !m.o.Consensus.HasState() {
+		ids = append(ids, m.o.Ballot.Vote()...)
 	}
 	for id, record := range book {
 		if !record.Removed {
 			ids = append(ids, id)
 		}
 	}
-	ids = append(ids, p.reportedMembers()...)
-	all, _ := p.discoverer.neighbours()
+	ids = append(ids, m.reportedMembers()...)
+	all, _ := m.discoverer.neighbours()
 	for _, n := range all {
 		ids = append(ids, n.id)
 	}
-	return slices.DeleteFunc(ids, func(id peer.ID) bool { return id == "" || id == p.o.Host.ID() })
+	return slices.DeleteFunc(ids, func(id peer.ID) bool { return id == "" || id == m.o.Host.ID() })
 }
 
 // follow is the loop for one other peer. It runs until ctx ends, or until that peer refuses this
 // one as a clone.
-func (p *Membership) follow(ctx context.Context, id peer.ID) error {
+func (m *Membership) follow(ctx context.Context, id peer.ID) error {
 	peerDials, nodeDials := newDialer(), newDialer()
 	defer peerDials.wait()
 	defer nodeDials.wait()
@@ -95,29 +95,29 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watch := connWatch{o: p.o, contacts: p.Contacts, id: id, nodeNetwork: p.o.Node.PeerHost.Network(),
-		addrs: p.Book.recordedAddrs}
+	watch := connWatch{o: m.o, contacts: m.Contacts, id: id, nodeNetwork: m.o.Node.PeerHost.Network(),
+		addrs: m.Book.recordedAddrs}
 	watching.Go(func() { watch.run(ctx) })
 	for {
 		pause := retryInterval
-		if p.Contacts.Connected(id) {
-			if err := p.sendHelloIfDue(ctx, id); errors.Is(err, ErrClone) {
+		if m.Contacts.Connected(id) {
+			if err := m.sendHelloIfDue(ctx, id); errors.Is(err, ErrClone) {
 				return err
 			}
-			c := p.Contacts.get(id)
-			pause = min(c.untilNextHello(p.Contacts.sendsHelloFirst(id)),
-				p.dialNodeIfDue(ctx, id, c, nodeDials))
+			c := m.Contacts.get(id)
+			pause = min(c.untilNextHello(m.Contacts.sendsHelloFirst(id)),
+				m.dialNodeIfDue(ctx, id, c, nodeDials))
 		} else {
-			peerDials.start("", retryInterval, func() { p.dialRecorded(ctx, id) })
+			peerDials.start("", retryInterval, func() { m.dialRecorded(ctx, id) })
 		}
-		if !sleep(ctx, pause, p.Contacts.wakeups(id)) {
+		if !sleep(ctx, pause, m.Contacts.wakeups(id)) {
 			return nil
 		}
 	}
 }
 
 // sendsHelloFirst reports whether this peer begins the regular exchanges with another one.
-func (t *Contacts) sendsHelloFirst(id peer.ID) bool { return t.host.ID() < id }
+func (cs *Contacts) sendsHelloFirst(id peer.ID) bool { return cs.host.ID() < id }
 
 // untilNextHello returns the time until this peer must send a hello to the contact. It is negative
 // if the hello is overdue. first is the result of sendsHelloFirst.
@@ -136,44 +136,44 @@ func (c contact) untilNextHello(first bool) time.Duration {
 }
 
 // sendHelloIfDue sends a hello to a peer if that is due, and stores the result in its contact.
-func (p *Membership) sendHelloIfDue(ctx context.Context, id peer.ID) error {
-	before := p.Contacts.get(id)
-	if before.untilNextHello(p.Contacts.sendsHelloFirst(id)) > 0 {
+func (m *Membership) sendHelloIfDue(ctx context.Context, id peer.ID) error {
+	before := m.Contacts.get(id)
+	if before.untilNextHello(m.Contacts.sendsHelloFirst(id)) > 0 {
 		return nil
 	}
-	p.Contacts.update(id, func(c *contact) {
+	m.Contacts.update(id, func(c *contact) {
 		c.helloDue = false
 		if c.awaitedSince.IsZero() {
 			c.awaitedSince = time.Now()
 		}
 	})
-	err := p.sendHello(ctx, id)
+	err := m.sendHello(ctx, id)
 	if ctx.Err() != nil {
 		return nil
 	}
-	p.Contacts.update(id, func(c *contact) { c.lastAttempt, c.failure = time.Now(), err })
+	m.Contacts.update(id, func(c *contact) { c.lastAttempt, c.failure = time.Now(), err })
 	if err != nil && before.failure == nil {
-		p.o.Logger.Info("cannot greet peer; retrying", "peer", id, "error", err)
+		m.o.Logger.Info("cannot greet peer; retrying", "peer", id, "error", err)
 	}
 	return err
 }
 
 // sendHelloSoon makes this peer send a hello to the given peers at once, without waiting for
 // helloInterval.
-func (t *Contacts) sendHelloSoon(ids []peer.ID) {
+func (cs *Contacts) sendHelloSoon(ids []peer.ID) {
 	for _, id := range ids {
-		t.update(id, func(c *contact) { c.helloDue = true })
-		t.wake(id)
+		cs.update(id, func(c *contact) { c.helloDue = true })
+		cs.wake(id)
 	}
-	syncs.Notify(t.newPeers)
+	syncs.Notify(cs.newPeers)
 }
 
 // dialRecorded dials a peer at the addresses from its record and from hellos. It ignores a failure,
 // because follow calls it again as long as there is no connection.
-func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
+func (m *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	_ = ipfs.ConnectNow(ctx, p.o.Host, p.Book.recordedAddrs(ctx, id))
+	_ = ipfs.ConnectNow(ctx, m.o.Host, m.Book.recordedAddrs(ctx, id))
 }
 
 // recordedAddrs returns the addresses in a peer's record.
@@ -186,18 +186,18 @@ func (b *AddressBook) recordedAddrs(ctx context.Context, id peer.ID) peer.AddrIn
 
 // dialNodeIfDue connects this peer's node to the contact's node, unless it has tried recently. It
 // returns the time within which it must be called again. A failed dial is only logged.
-func (p *Membership) dialNodeIfDue(ctx context.Context, id peer.ID, c contact,
+func (m *Membership) dialNodeIfDue(ctx context.Context, id peer.ID, c contact,
 	dials *dialer) time.Duration {
 	if !c.known() {
 		return refreshInterval
 	}
 	interval := retryInterval
-	if p.links.connected(c.Hello) || p.links.unreachable(c.Hello) {
+	if m.links.connected(c.Hello) || m.links.unreachable(c.Hello) {
 		interval = refreshInterval
 	}
 	if !dials.start(c.Process, interval, func() {
-		if err := p.links.connect(ctx, id, c.Hello); err != nil {
-			p.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
+		if err := m.links.connect(ctx, id, c.Hello); err != nil {
+			m.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
 		}
 	}) {
 		return interval

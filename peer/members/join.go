@@ -44,11 +44,11 @@ func (r Refusal) asError(id peer.ID) error {
 }
 
 // refuseIfRemoved refuses a peer whose record says that an operator has removed it.
-func (p *Membership) refuseIfRemoved(record member) Refusal {
+func (m *Membership) refuseIfRemoved(record member) Refusal {
 	if !record.Removed {
 		return Refusal{}
 	}
-	return Refusal{Refused: "according to " + p.o.Name}
+	return Refusal{Refused: "according to " + m.o.Name}
 }
 
 // Joiner brings this peer into one cluster, by founding or by joining. With cluster data, the peer
@@ -223,57 +223,57 @@ func (j *Joiner) requestJoin(ctx context.Context, via peer.ID) error {
 // onJoin makes the calling peer a member. It refuses a peer that was removed, that has the same
 // node as a member, or that has an incompatible release. It writes the caller's record before
 // adding it to raft, because the leader needs the addresses in the record.
-func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
+func (m *Membership) onJoin(ctx context.Context, caller peer.ID,
 	in JoinRequest) (Refusal, error) {
-	book, err := p.Book.readCurrent(ctx)
+	book, err := m.Book.readCurrent(ctx)
 	if err != nil {
 		return Refusal{}, err
 	}
 	record, recorded := book[caller]
-	refusal := p.refuseIfRemoved(record)
+	refusal := m.refuseIfRemoved(record)
 	if refusal.Refused == "" {
-		refusal = p.refuseIfNodeIsTaken(ctx, caller, book)
+		refusal = m.refuseIfNodeIsTaken(ctx, caller, book)
 	}
 	if refusal.Refused != "" {
 		return refusal, nil
 	}
-	joining, err := p.newMember(ctx, caller, in)
+	joining, err := m.newMember(ctx, caller, in)
 	if err != nil {
 		return Refusal{}, err
 	}
 	// Keep the record of a caller that is already a member: it may have written a more complete record
 	// since its first request to join.
-	if !recorded || !p.o.Consensus.RaftConfig.IsMember(caller) {
-		if err := p.Book.setMember(ctx, joining); err != nil {
+	if !recorded || !m.o.Consensus.RaftConfig.IsMember(caller) {
+		if err := m.Book.setMember(ctx, joining); err != nil {
 			return Refusal{}, err
 		}
 	}
-	return Refusal{}, p.o.Consensus.AddPeer(ctx, caller)
+	return Refusal{}, m.o.Consensus.AddPeer(ctx, caller)
 }
 
 // newMember returns the first record of a peer that asks to join.
-func (p *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) (member, error) {
-	c := p.Contacts.get(id)
+func (m *Membership) newMember(ctx context.Context, id peer.ID, in JoinRequest) (member, error) {
+	c := m.Contacts.get(id)
 	if c.rejection.reason != nil {
 		return member{}, c.rejection.reason
 	}
 	if !c.known() {
-		return member{}, fmt.Errorf("%s has no greeting from %s yet", p.o.Name, in.Name)
+		return member{}, fmt.Errorf("%s has no greeting from %s yet", m.o.Name, in.Name)
 	}
-	if err := p.checkRelease(ctx, in.Name, c.Capability); err != nil {
+	if err := m.checkRelease(ctx, in.Name, c.Capability); err != nil {
 		return member{}, err
 	}
-	m := member{ID: id, Name: in.Name, Version: in.Version, Slot: in.Slot, Machine: in.Machine,
+	record := member{ID: id, Name: in.Name, Version: in.Version, Slot: in.Slot, Machine: in.Machine,
 		Tags: in.Tags, Edge: in.Edge, Voters: in.Voters, Copies: in.Copies, Capability: c.Capability,
 		Node: c.Node}
 	for _, a := range in.Addrs {
-		m.Addrs = append(m.Addrs, a.Value())
+		record.Addrs = append(record.Addrs, a.Value())
 	}
 	// The new member's upgrade time is that of the member that was upgraded last. Joining thus does
 	// not extend the period in which the cluster can be rolled back.
-	_, last, err := p.Book.upgradeProgress(ctx)
-	m.Upgraded = last
-	return m, err
+	_, last, err := m.Book.upgradeProgress(ctx)
+	record.Upgraded = last
+	return record, err
 }
 
 // ClearRemoval deletes the record of a removed peer, so that the peer can join again. It does

@@ -99,51 +99,51 @@ func New(o Options) (*Membership, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Membership{
+	m := &Membership{
 		o: &o, links: links,
 		Contacts: &Contacts{host: o.Host, newPeers: make(chan struct{}, 1), disks: o.Disks,
 			isMember: o.Consensus.RaftConfig.IsMember, edge: o.Edge},
 		process: ProcessInfo{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
 	}
-	p.stored = syncs.NewSampler(&p.measuring, disk.ReportTimeout, p.readStoredFacts)
+	m.stored = syncs.NewSampler(&m.measuring, disk.ReportTimeout, m.readStoredFacts)
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
-	p.clones = &cloneGuard{o: p.o, process: p.process, contacts: p.Contacts}
-	p.discoverer = &discoverer{o: p.o, contacts: p.Contacts, clones: p.clones}
-	p.Book = &AddressBook{o: p.o, contacts: p.Contacts, now: p.Now,
+	m.clones = &cloneGuard{o: m.o, process: m.process, contacts: m.Contacts}
+	m.discoverer = &discoverer{o: m.o, contacts: m.Contacts, clones: m.clones}
+	m.Book = &AddressBook{o: m.o, contacts: m.Contacts, now: m.Now,
 		machine: machine{machines: o.Machines, logger: o.Logger}}
-	p.service = newService(o.Host, handlers{p.onHello, p.process.report, p.onJoin, p.onRetire})
-	p.Joiner = &Joiner{o: p.o, contacts: p.Contacts, discoverer: p.discoverer, book: p.Book,
-		service: p.service}
-	p.Joiner.split.Store(&clusterSplit{})
-	return p, nil
+	m.service = newService(o.Host, handlers{m.onHello, m.process.report, m.onJoin, m.onRetire})
+	m.Joiner = &Joiner{o: m.o, contacts: m.Contacts, discoverer: m.discoverer, book: m.Book,
+		service: m.service}
+	m.Joiner.split.Store(&clusterSplit{})
+	return m, nil
 }
 
 // Listen starts serving the other peers' calls. end stops serving, and waits for running calls.
-func (p *Membership) Listen() (end func() error) {
-	p.service.endpoint.Listen()
+func (m *Membership) Listen() (end func() error) {
+	m.service.endpoint.Listen()
 	return func() error {
-		p.service.endpoint.Close()
-		p.measuring.Close()
+		m.service.endpoint.Close()
+		m.measuring.Close()
 		return nil
 	}
 }
 
 // Serve finds the other peers and founds or rejoins the cluster. It stays connected to all members
 // until ctx ends. An error means that this peer must stop.
-func (p *Membership) Serve(ctx context.Context) error {
+func (m *Membership) Serve(ctx context.Context) error {
 	notifiee := &network.NotifyBundle{
-		ConnectedF: func(_ network.Network, conn network.Conn) { p.Contacts.wake(conn.RemotePeer()) },
+		ConnectedF: func(_ network.Network, conn network.Conn) { m.Contacts.wake(conn.RemotePeer()) },
 		DisconnectedF: func(_ network.Network, conn network.Conn) {
-			p.Contacts.wake(conn.RemotePeer())
-			p.discoverer.disconnected.Wake()
+			m.Contacts.wake(conn.RemotePeer())
+			m.discoverer.disconnected.Wake()
 		},
 	}
-	p.o.Host.Network().Notify(notifiee)
-	defer p.o.Host.Network().StopNotify(notifiee)
+	m.o.Host.Network().Notify(notifiee)
+	defer m.o.Host.Network().StopNotify(notifiee)
 
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.discoverer.discover, p.followAll, p.Joiner.foundOrWait, p.Joiner.stayMember, p.announce,
+		m.discoverer.discover, m.followAll, m.Joiner.foundOrWait, m.Joiner.stayMember, m.announce,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}
@@ -151,4 +151,4 @@ func (p *Membership) Serve(ctx context.Context) error {
 }
 
 // Blocks returns a block exchange that fetches only from the members' nodes.
-func (p *Membership) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }
+func (m *Membership) Blocks() exchange.SessionExchange { return m.links.blocks.MembersOnly() }

@@ -13,11 +13,11 @@ import (
 
 // LastKnown describes a member from its latest hello. If the member has sent no hello since this
 // peer started, only the name is set.
-func (p *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinInfoShort {
-	c := p.Contacts.get(id)
+func (m *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinInfoShort {
+	c := m.Contacts.get(id)
 	if !c.known() {
 		// If the names cannot be read, the member's name stays empty.
-		names, _ := p.MemberNames(ctx)
+		names, _ := m.MemberNames(ctx)
 		c.Name = names[id]
 	}
 	return clusterapi.PinInfoShort{PeerName: c.Name, IPFS: c.Node, IPFSAddresses: c.NodeAddrs}
@@ -25,9 +25,9 @@ func (p *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinIn
 
 // MetricNames lists the names of the members' metrics. A metric is a fact from a hello, in the
 // format of IPFS Cluster's REST API.
-func (p *Membership) MetricNames(ctx context.Context) []string {
+func (m *Membership) MetricNames(ctx context.Context) []string {
 	var names []string
-	_, hellos := p.memberHellos(ctx)
+	_, hellos := m.memberHellos(ctx)
 	for _, s := range hellos {
 		for _, metric := range s.metrics("") {
 			names = append(names, metric.Name)
@@ -38,9 +38,9 @@ func (p *Membership) MetricNames(ctx context.Context) []string {
 }
 
 // LatestMetrics returns the named metric of each member whose latest hello has not expired.
-func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterapi.Metric {
+func (m *Membership) LatestMetrics(ctx context.Context, name string) []clusterapi.Metric {
 	found := []clusterapi.Metric{}
-	ids, hellos := p.memberHellos(ctx)
+	ids, hellos := m.memberHellos(ctx)
 	for i, s := range hellos {
 		for _, metric := range s.metrics(ids[i]) {
 			if metric.Name == name && time.Now().Before(s.expiry()) {
@@ -56,10 +56,10 @@ func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterap
 const pingMetric = "ping"
 
 // metrics converts a hello to the metrics of IPFS Cluster.
-func (s receivedHello) metrics(id peer.ID) []clusterapi.Metric {
-	c := s.Capacity
+func (h receivedHello) metrics(id peer.ID) []clusterapi.Metric {
+	c := h.Capacity
 	all := []clusterapi.Metric{
-		{Name: pingMetric, Value: s.pingValue()},
+		{Name: pingMetric, Value: h.pingValue()},
 		// FreeSpace fits into an int64, because no real disk has 2^63 bytes.
 		{Name: "freespace", Value: strconv.FormatUint(c.FreeSpace, 10), Weight: int64(c.FreeSpace)},
 		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
@@ -70,18 +70,18 @@ func (s receivedHello) metrics(id peer.ID) []clusterapi.Metric {
 	for i := range all {
 		all[i].Peer = id
 		all[i].Valid = true
-		all[i].ReceivedAt = s.received.UnixNano()
-		all[i].Expire = s.expiry().UnixNano()
+		all[i].ReceivedAt = h.received.UnixNano()
+		all[i].Expire = h.expiry().UnixNano()
 	}
 	return all
 }
 
-func (s receivedHello) pingValue() string {
+func (h receivedHello) pingValue() string {
 	value, err := json.Marshal(struct {
 		Name  string                 `json:"peer_name"`
 		Node  peer.ID                `json:"ipfs_id"`
 		Addrs []clusterapi.Multiaddr `json:"ipfs_addresses"`
-	}{s.Name, s.Node, s.NodeAddrs})
+	}{h.Name, h.Node, h.NodeAddrs})
 	if err != nil {
 		return ""
 	}
@@ -89,8 +89,8 @@ func (s receivedHello) pingValue() string {
 }
 
 // Alerts lists the members without a recent hello, latest first.
-func (p *Membership) Alerts() []clusterapi.Alert {
-	return alertsOf(p.memberHellos(context.Background()))
+func (m *Membership) Alerts() []clusterapi.Alert {
+	return alertsOf(m.memberHellos(context.Background()))
 }
 
 func alertsOf(ids []peer.ID, hellos []receivedHello) []clusterapi.Alert {

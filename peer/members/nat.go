@@ -54,8 +54,8 @@ func remoteIP(h host.Host, id peer.ID) net.IP {
 }
 
 // foundSelfAt reports whether another peer has found this one at an entry of cluster.peers.
-func (t *Contacts) foundSelfAt(addr string) bool {
-	for _, c := range t.all() {
+func (cs *Contacts) foundSelfAt(addr string) bool {
+	for _, c := range cs.all() {
 		if slices.Contains(c.Observed.Listed, addr) {
 			return true
 		}
@@ -65,11 +65,11 @@ func (t *Contacts) foundSelfAt(addr string) bool {
 
 // observedIPs returns the IP addresses at which the followed peers last saw this one. pending is
 // set if one of them has sent no hello yet.
-func (t *Contacts) observedIPs() (ips []string, pending bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for id := range t.followed {
-		c := t.byID[id]
+func (cs *Contacts) observedIPs() (ips []string, pending bool) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for id := range cs.followed {
+		c := cs.byID[id]
 		pending = pending || !c.known()
 		if ip := c.Observed.IP; ip != "" && !slices.Contains(ips, ip) {
 			ips = append(ips, ip)
@@ -124,12 +124,12 @@ func withForwarded(addrs []ma.Multiaddr, ip net.IP) []ma.Multiaddr {
 // reportedMembers returns this peer's fellow members, according to the live peers that have a
 // leader. It returns nil while this peer has a leader itself. A peer that accepts no connections
 // must dial the leader, which its own log may not list yet.
-func (p *Membership) reportedMembers() (ids []peer.ID) {
-	if p.o.Consensus.HasLeader() {
+func (m *Membership) reportedMembers() (ids []peer.ID) {
+	if m.o.Consensus.HasLeader() {
 		return nil
 	}
-	for id, c := range p.Contacts.all() {
-		if c.HasLeader && slices.Contains(c.Members, p.o.Host.ID()) && p.Contacts.Responds(id) {
+	for id, c := range m.Contacts.all() {
+		if c.HasLeader && slices.Contains(c.Members, m.o.Host.ID()) && m.Contacts.Responds(id) {
 			ids = append(ids, c.Members...)
 		}
 	}
@@ -142,13 +142,13 @@ var ErrCutOff = errors.New("other members have a leader")
 
 // CheckCutOff returns ErrCutOff with the remedy if other members have a leader, while this peer has
 // none and cannot connect to some members.
-func (p *Membership) CheckCutOff(ctx context.Context) error {
-	ids := slices.DeleteFunc(p.reportedMembers(), p.Contacts.Connected)
+func (m *Membership) CheckCutOff(ctx context.Context) error {
+	ids := slices.DeleteFunc(m.reportedMembers(), m.Contacts.Connected)
 	if len(ids) == 0 {
 		return nil
 	}
 	// Without the address book, the message has IDs instead of names.
-	book, _ := p.Book.readLocal(ctx)
+	book, _ := m.Book.readLocal(ctx)
 	var names []string
 	for _, id := range ids {
 		names = append(names, cmp.Or(book[id].Name, id.String()))

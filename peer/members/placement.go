@@ -37,47 +37,47 @@ type Capacity struct {
 }
 
 // Fetching reports whether a new member is still fetching its pins.
-func (t *Contacts) Fetching(id peer.ID) bool { return t.get(id).Capacity.Fetching }
+func (cs *Contacts) Fetching(id peer.ID) bool { return cs.get(id).Capacity.Fetching }
 
 // Cluster describes the members for the choice of holders, from their latest hellos and this peer's
 // applied state. Outside a cluster a peer knows only itself.
-func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
+func (m *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	c := placement.Cluster{Tolerance: placement.Tolerance}
-	helloLookup := p.helloLookup(ctx)
-	for _, id := range p.sortedMembers(ctx) {
+	helloLookup := m.helloLookup(ctx)
+	for _, id := range m.sortedMembers(ctx) {
 		s, err := helloLookup(id)
 		if err != nil {
 			return placement.Cluster{}, err
 		}
-		if id == p.o.Host.ID() {
-			s = receivedHello{Hello: Hello{Capacity: p.ownCapacity(ctx)}, received: time.Now()}
+		if id == m.o.Host.ID() {
+			s = receivedHello{Hello: Hello{Capacity: m.ownCapacity(ctx)}, received: time.Now()}
 		}
-		m := s.forPlacement()
-		m.ID = id
-		m.Presence = p.Contacts.presence(id)
-		m.Sick = len(p.Contacts.SickVolumes(id)) > 0
-		c.Members = append(c.Members, m)
+		placed := s.forPlacement()
+		placed.ID = id
+		placed.Presence = m.Contacts.presence(id)
+		placed.Sick = len(m.Contacts.SickVolumes(id)) > 0
+		c.Members = append(c.Members, placed)
 	}
-	return p.withDepartures(ctx, c)
+	return m.withDepartures(ctx, c)
 }
 
 // ownCapacity returns this peer's capacity. It does not wait for a disk that is known to be sick.
-func (p *Membership) ownCapacity(ctx context.Context) Capacity {
-	if len(p.o.Disks.Sick()) > 0 {
-		return p.offeredCapacity(p.stored.Get().capacity)
+func (m *Membership) ownCapacity(ctx context.Context) Capacity {
+	if len(m.o.Disks.Sick()) > 0 {
+		return m.offeredCapacity(m.stored.Get().capacity)
 	}
-	return p.o.Capacity(ctx)
+	return m.o.Capacity(ctx)
 }
 
 // helloLookup returns a function that looks up the latest hello of a peer. For a peer that has sent
 // no hello, it fills in Capacity.Tags and Capacity.Edge from the peer's record. For this peer
 // itself, it fills in only Capacity.Edge.
-func (p *Membership) helloLookup(ctx context.Context) func(peer.ID) (receivedHello, error) {
-	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.Book.readLocal(ctx) })
+func (m *Membership) helloLookup(ctx context.Context) func(peer.ID) (receivedHello, error) {
+	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return m.Book.readLocal(ctx) })
 	return func(id peer.ID) (receivedHello, error) {
-		s := p.Contacts.get(id).receivedHello
-		if id == p.o.Host.ID() {
-			s.Capacity.Edge = p.o.Edge
+		s := m.Contacts.get(id).receivedHello
+		if id == m.o.Host.ID() {
+			s.Capacity.Edge = m.o.Edge
 			return s, nil
 		}
 		if s.known() {
@@ -90,20 +90,20 @@ func (p *Membership) helloLookup(ctx context.Context) func(peer.ID) (receivedHel
 	}
 }
 
-func (s receivedHello) forPlacement() placement.Member {
-	c := s.Capacity
+func (h receivedHello) forPlacement() placement.Member {
+	c := h.Capacity
 	return placement.Member{
 		// fmt prints a map sorted by key, so equal tags give equal text.
 		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags),
-		Size: c.Size, Used: c.Used, FreeSpace: c.FreeSpace, Reserved: s.reservedBytes, Queue: c.Queue,
+		Size: c.Size, Used: c.Used, FreeSpace: c.FreeSpace, Reserved: h.reservedBytes, Queue: c.Queue,
 		HasStuckPins: c.HasStuckPins,
-		Edge:         c.Edge, ReportedAt: s.received, MeasuredAt: s.received.Add(-c.MeasurementAge),
+		Edge:         c.Edge, ReportedAt: h.received, MeasuredAt: h.received.Add(-c.MeasurementAge),
 	}
 }
 
-func (p *Membership) withDepartures(ctx context.Context,
+func (m *Membership) withDepartures(ctx context.Context,
 	c placement.Cluster) (placement.Cluster, error) {
-	all, err := departuresIn(p.o.Consensus).All(consensus.WithStale(ctx))
+	all, err := departuresIn(m.o.Consensus).All(consensus.WithStale(ctx))
 	if err != nil {
 		return placement.Cluster{}, fmt.Errorf("read which members are leaving: %w", err)
 	}
@@ -118,7 +118,8 @@ func (p *Membership) withDepartures(ctx context.Context,
 			}
 			c.NewIDs[id] = r.Value.NewID
 		}
-		if i := slices.IndexFunc(c.Members, func(m placement.Member) bool { return m.ID == id }); i >= 0 {
+		if i := slices.IndexFunc(c.Members,
+			func(pm placement.Member) bool { return pm.ID == id }); i >= 0 {
 			c.Members[i].Draining = true
 		}
 	}
@@ -127,31 +128,31 @@ func (p *Membership) withDepartures(ctx context.Context,
 
 // ReserveSpace records that a new pin will use bytes on each of its holders. The choice of holders
 // counts those bytes as used until the holder's next hello.
-func (t *Contacts) ReserveSpace(holders []peer.ID, bytes uint64) {
+func (cs *Contacts) ReserveSpace(holders []peer.ID, bytes uint64) {
 	for _, id := range holders {
 		// Do not add the new pin's bytes for this peer itself: it reads its own capacity directly, and
 		// not from a hello.
-		if id != t.host.ID() {
-			t.update(id, func(c *contact) { c.reservedBytes += bytes })
+		if id != cs.host.ID() {
+			cs.update(id, func(c *contact) { c.reservedBytes += bytes })
 		}
 	}
 }
 
 // CommonSetting returns the members that are not edges, and the number of copies that they all have
 // in their settings. The number is the zero value if their settings differ, or if one is unknown.
-func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, error) {
-	ids, err := p.StoringMembers(ctx)
+func (m *Membership) CommonSetting(ctx context.Context) (replication.Setting, error) {
+	ids, err := m.StoringMembers(ctx)
 	if err != nil {
 		return replication.Setting{}, err
 	}
-	book, err := p.Book.readLocal(ctx)
+	book, err := m.Book.readLocal(ctx)
 	if err != nil {
 		return replication.Setting{}, err
 	}
-	common := p.o.Copies
+	common := m.o.Copies
 	for i, id := range ids {
 		theirs := book[id].Copies
-		if i == 0 && p.o.Edge && theirs != nil {
+		if i == 0 && m.o.Edge && theirs != nil {
 			common = *theirs
 		}
 		if theirs == nil || *theirs != common {
@@ -162,8 +163,8 @@ func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, er
 }
 
 // WithoutEdges returns ids without the edges.
-func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID, error) {
-	helloLookup := p.helloLookup(ctx)
+func (m *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID, error) {
+	helloLookup := m.helloLookup(ctx)
 	others := make([]peer.ID, 0, len(ids))
 	for _, id := range ids {
 		s, err := helloLookup(id)
@@ -178,17 +179,17 @@ func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID
 }
 
 // StoringMembers lists the members that are not edges.
-func (p *Membership) StoringMembers(ctx context.Context) ([]peer.ID, error) {
-	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+func (m *Membership) StoringMembers(ctx context.Context) ([]peer.ID, error) {
+	ids, err := m.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return p.WithoutEdges(ctx, ids)
+	return m.WithoutEdges(ctx, ids)
 }
 
 // offeredCapacity returns the capacity for this peer's hello. An edge offers no space.
-func (p *Membership) offeredCapacity(c Capacity) Capacity {
-	c.Tags, c.Edge = p.o.Tags, p.o.Edge // also if the first measurement is late
+func (m *Membership) offeredCapacity(c Capacity) Capacity {
+	c.Tags, c.Edge = m.o.Tags, m.o.Edge // also if the first measurement is late
 	if c.Edge {
 		c.FreeSpace = 0
 	}

@@ -27,24 +27,24 @@ const (
 var errSilent = errors.New("it is connected, but has not answered for some seconds")
 
 // Connected reports whether a member is connected, or is this peer.
-func (t *Contacts) Connected(id peer.ID) bool {
-	return id == t.host.ID() || t.host.Network().Connectedness(id) == network.Connected
+func (cs *Contacts) Connected(id peer.ID) bool {
+	return id == cs.host.ID() || cs.host.Network().Connectedness(id) == network.Connected
 }
 
 // Responds reports whether a member is connected and has sent a hello recently, or is this peer.
-func (t *Contacts) Responds(id peer.ID) bool { return t.linkState(id) == placement.Alive }
+func (cs *Contacts) Responds(id peer.ID) bool { return cs.linkState(id) == placement.Alive }
 
 // Alive reports whether a member responds, and has not stepped aside for a sick disk. Code that
 // chooses a member, or waits for one, must check Alive and not just the connection.
-func (t *Contacts) Alive(id peer.ID) bool { return t.presence(id) == placement.Alive }
+func (cs *Contacts) Alive(id peer.ID) bool { return cs.presence(id) == placement.Alive }
 
 // MembersOf returns the members in another peer's latest hello. The caller must not change them.
-func (t *Contacts) MembersOf(id peer.ID) []peer.ID { return t.get(id).Members }
+func (cs *Contacts) MembersOf(id peer.ID) []peer.ID { return cs.get(id).Members }
 
 // CallHost returns the host for requests to members. It refuses streams to a member that is
 // connected but has stopped sending hellos, so that callers fail at once instead of timing out.
-func (p *Membership) CallHost() host.Host {
-	return callingHost{p.o.AdmittedHost, p.Contacts, p.o.Consensus.RaftConfig}
+func (m *Membership) CallHost() host.Host {
+	return callingHost{m.o.AdmittedHost, m.Contacts, m.o.Consensus.RaftConfig}
 }
 
 type callingHost struct {
@@ -87,19 +87,19 @@ func (c contact) awaitedFor() time.Duration {
 }
 
 // presence is linkState, except that a member that has stepped aside is away.
-func (t *Contacts) presence(id peer.ID) placement.Presence {
-	if t.SteppedAside(id) {
+func (cs *Contacts) presence(id peer.ID) placement.Presence {
+	if cs.SteppedAside(id) {
 		return placement.Away
 	}
-	return t.linkState(id)
+	return cs.linkState(id)
 }
 
 // SickVolumes returns the sick volumes of a member that responds, which may be this peer.
-func (t *Contacts) SickVolumes(id peer.ID) []api.SickVolume {
-	if id == t.host.ID() {
-		return t.disks.Sick()
+func (cs *Contacts) SickVolumes(id peer.ID) []api.SickVolume {
+	if id == cs.host.ID() {
+		return cs.disks.Sick()
 	}
-	if sick := t.get(id).Sick; len(sick) > 0 && t.Responds(id) {
+	if sick := cs.get(id).Sick; len(sick) > 0 && cs.Responds(id) {
 		return sick
 	}
 	return nil
@@ -107,29 +107,29 @@ func (t *Contacts) SickVolumes(id peer.ID) []api.SickVolume {
 
 // SteppedAside reports whether a member is sick while a healthy one can do its work. Edges cannot,
 // because they hold nothing. If all members are sick, each serves as well as it can.
-func (t *Contacts) SteppedAside(id peer.ID) bool {
-	if len(t.SickVolumes(id)) == 0 {
+func (cs *Contacts) SteppedAside(id peer.ID) bool {
+	if len(cs.SickVolumes(id)) == 0 {
 		return false
 	}
-	for other, c := range t.all() {
-		if len(c.Sick) == 0 && !c.Capacity.Edge && other != t.host.ID() && t.Responds(other) &&
-			t.isMember(other) {
+	for other, c := range cs.all() {
+		if len(c.Sick) == 0 && !c.Capacity.Edge && other != cs.host.ID() && cs.Responds(other) &&
+			cs.isMember(other) {
 			return true
 		}
 	}
-	return len(t.disks.Sick()) == 0 && !t.edge
+	return len(cs.disks.Sick()) == 0 && !cs.edge
 }
 
 // linkState returns the state of a peer: away without a connection, silent without a recent hello,
 // and otherwise alive.
-func (t *Contacts) linkState(id peer.ID) placement.Presence {
-	if id == t.host.ID() {
+func (cs *Contacts) linkState(id peer.ID) placement.Presence {
+	if id == cs.host.ID() {
 		return placement.Alive
 	}
-	if !t.Connected(id) {
+	if !cs.Connected(id) {
 		return placement.Away
 	}
-	if time.Since(t.get(id).received) > silentAfter {
+	if time.Since(cs.get(id).received) > silentAfter {
 		return placement.Silent
 	}
 	return placement.Alive

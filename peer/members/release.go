@@ -32,20 +32,20 @@ var errRelease = errors.New("incompatible release")
 const legacyProtocol = "/underlay/peer/1"
 
 // speaksOnlyLegacyProtocol reports whether libp2p has identified a peer as a release before 0.5.
-func (p *Membership) speaksOnlyLegacyProtocol(id peer.ID) bool {
-	first, err := p.o.Host.Peerstore().FirstSupportedProtocol(id, serviceProtocol, legacyProtocol)
+func (m *Membership) speaksOnlyLegacyProtocol(id peer.ID) bool {
+	first, err := m.o.Host.Peerstore().FirstSupportedProtocol(id, serviceProtocol, legacyProtocol)
 	return err == nil && first == legacyProtocol
 }
 
 // checkRelease returns errRelease unless a peer with the given capability may be in this cluster.
 // The error's text names this peer and the rejected one, because both log it.
-func (p *Membership) checkRelease(ctx context.Context, name string, n capability.Number) error {
+func (m *Membership) checkRelease(ctx context.Context, name string, n capability.Number) error {
 	switch {
 	case n < capability.Previous:
 		return fmt.Errorf("%w: %s runs a release before %s, and %s runs %s; upgrade all peers to %[3]s "+
 			"first, or stop all peers and upgrade them all at once", errRelease, name,
-			capability.PreviousRelease, p.o.Name, capability.CurrentRelease)
-	case n < capability.Current && capability.Finished(ctx, p.o.Consensus, n+1):
+			capability.PreviousRelease, m.o.Name, capability.CurrentRelease)
+	case n < capability.Current && capability.Finished(ctx, m.o.Consensus, n+1):
 		return fmt.Errorf("%w: %s runs release %s, but the cluster has finished its upgrade to %s; "+
 			"upgrade %[2]s", errRelease, name, capability.PreviousRelease, capability.CurrentRelease)
 	}
@@ -53,20 +53,20 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 }
 
 // checkHello returns errRelease for the hello of a rejected peer, and records the rejection.
-func (p *Membership) checkHello(ctx context.Context, id peer.ID, hello Hello) error {
+func (m *Membership) checkHello(ctx context.Context, id peer.ID, hello Hello) error {
 	n := hello.Capability
 	// Accept the hello of a non-member that runs the previous release. This lets a peer whose own
 	// cluster is empty find the sender's cluster, and join it.
-	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.RaftConfig.IsMember(id) {
+	if n >= capability.Current || n >= capability.Previous && !m.o.Consensus.RaftConfig.IsMember(id) {
 		return nil
 	}
-	err := p.checkRelease(ctx, cmp.Or(hello.Name, id.String()), n)
-	if err != nil && p.Contacts.storeRejection(id, hello.Process, err) {
-		p.o.Logger.Error("refused a peer", "peer", id, "error", err)
-		if c := p.Contacts.get(id); c.known() && c.Process == hello.Process {
+	err := m.checkRelease(ctx, cmp.Or(hello.Name, id.String()), n)
+	if err != nil && m.Contacts.storeRejection(id, hello.Process, err) {
+		m.o.Logger.Error("refused a peer", "peer", id, "error", err)
+		if c := m.Contacts.get(id); c.known() && c.Process == hello.Process {
 			// This process was accepted before the upgrade was finished. Close its connections, because they
 			// have already passed Admits.
-			_ = p.o.Host.Network().ClosePeer(id)
+			_ = m.o.Host.Network().ClosePeer(id)
 		}
 	}
 	return err
@@ -74,12 +74,12 @@ func (p *Membership) checkHello(ctx context.Context, id peer.ID, hello Hello) er
 
 // admitsRelease reports whether the process behind a connection has a compatible release. It waits
 // briefly while that process is starting.
-func (p *Membership) admitsRelease(conn network.Conn) bool {
+func (m *Membership) admitsRelease(conn network.Conn) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), processInfoTimeout)
 	defer cancel()
 	for {
-		if info, err := processInfoOn(ctx, p.o.Host, conn); err == nil {
-			return p.checkRelease(ctx, "", info.Capability) == nil
+		if info, err := processInfoOn(ctx, m.o.Host, conn); err == nil {
+			return m.checkRelease(ctx, "", info.Capability) == nil
 		}
 		if conn.IsClosed() || !syncs.Sleep(ctx, releasePoll) {
 			return false
@@ -97,8 +97,8 @@ type rejection struct {
 
 // storeRejection records a rejected hello, and reports whether the sending process is newly
 // rejected.
-func (t *Contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
-	t.update(id, func(c *contact) {
+func (cs *Contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
+	cs.update(id, func(c *contact) {
 		first = c.rejection.reason == nil || c.rejection.process != process
 		c.rejection = rejection{process, reason, time.Now()}
 	})
@@ -106,8 +106,8 @@ func (t *Contacts) storeRejection(id peer.ID, process string, reason error) (fir
 }
 
 // recentRejections returns the reasons of the recent rejections, sorted by the IDs of the peers.
-func (t *Contacts) recentRejections() (reasons []error) {
-	all := t.all()
+func (cs *Contacts) recentRejections() (reasons []error) {
+	all := cs.all()
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if r := all[id].rejection; time.Since(r.rejectedAt) < helloTTL {
 			reasons = append(reasons, r.reason)

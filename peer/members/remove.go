@@ -25,35 +25,35 @@ const (
 
 // RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own. The
 // removal is refused if the other voters would have no majority.
-func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
+func (m *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 	consensus.Describe(ctx, "remove the member %s", id)
-	if err := p.AwaitOtherVoters(ctx, id); err != nil {
+	if err := m.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
-	book, err := p.Book.readLocal(ctx)
+	book, err := m.Book.readLocal(ctx)
 	if err != nil {
 		return err
 	}
-	removed := member{ID: id, Removed: true, Node: p.Contacts.nodeOf(id, book)}
-	if err := p.Book.setMember(ctx, removed); err != nil {
+	removed := member{ID: id, Removed: true, Node: m.Contacts.nodeOf(id, book)}
+	if err := m.Book.setMember(ctx, removed); err != nil {
 		return err
 	}
-	return p.o.Consensus.RmPeer(ctx, id)
+	return m.o.Consensus.RmPeer(ctx, id)
 }
 
 // AwaitOtherVoters returns nil when the other voters have a majority without the given member. It
 // waits while a connected member may still get a vote.
-func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
+func (m *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 	for giveUp := time.Now().Add(votersTimeout); ; {
-		book, err := p.Book.readCurrent(ctx)
+		book, err := m.Book.readCurrent(ctx)
 		if err != nil {
 			return err
 		}
-		voters := p.o.Consensus.RaftConfig.Voters()
+		voters := m.o.Consensus.RaftConfig.Voters()
 		if !slices.Contains(voters, id) {
 			return nil
 		}
-		ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+		ids, err := m.o.Consensus.RaftConfig.Peers(ctx)
 		if err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 		var rest remainingMembers
 		for _, other := range ids {
 			if other != id {
-				rest.add(book[other], slices.Contains(voters, other), p.Contacts.presence(other))
+				rest.add(book[other], slices.Contains(voters, other), m.Contacts.presence(other))
 			}
 		}
 		refusal := rest.check()

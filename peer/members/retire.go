@@ -19,12 +19,12 @@ import (
 // onRetire replaces the calling member with its successor, which is the same disk under a new ID
 // and gets the caller's pins. It is idempotent. It refuses the request if another process is
 // running with the caller's ID.
-func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
+func (m *Membership) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (Refusal, error) {
-	if refusal := p.clones.refuseIfRunning(caller); refusal.Refused != "" {
+	if refusal := m.clones.refuseIfRunning(caller); refusal.Refused != "" {
 		return refusal, nil
 	}
-	book, err := p.Book.readCurrent(ctx)
+	book, err := m.Book.readCurrent(ctx)
 	if err != nil {
 		return Refusal{}, err
 	}
@@ -32,32 +32,32 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	_, repeated := book[in.Successor]
 	switch {
 	case record.Removed:
-		return p.refuseIfRemoved(record), nil
+		return m.refuseIfRemoved(record), nil
 	case recorded:
 		record.ID = in.Successor
-		if err := p.Book.setMember(ctx, record); err != nil {
+		if err := m.Book.setMember(ctx, record); err != nil {
 			return Refusal{}, err
 		}
-	case repeated, p.o.Consensus.RaftConfig.IsMember(in.Successor):
+	case repeated, m.o.Consensus.RaftConfig.IsMember(in.Successor):
 	// A caller without a record is refused only if it is not a member either. The command "peers add"
 	// creates members that have no record yet.
-	case !p.o.Consensus.RaftConfig.IsMember(caller):
+	case !m.o.Consensus.RaftConfig.IsMember(caller):
 		return Refusal{}, errors.New("the caller was never a member of this cluster")
 	}
 	// The successor must be a member before it inherits the caller's pins. Otherwise those pins would
 	// count as having lost a holder, and be assigned to other members.
-	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
+	if err := m.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
 		return Refusal{}, err
 	}
-	if err := p.recordNewID(ctx, caller, in.Successor); err != nil {
+	if err := m.recordNewID(ctx, caller, in.Successor); err != nil {
 		return Refusal{}, err
 	}
-	if err := p.o.Consensus.RmPeer(ctx, caller); err != nil {
+	if err := m.o.Consensus.RmPeer(ctx, caller); err != nil {
 		return Refusal{}, err
 	}
-	p.o.Logger.Warn("replaced a member whose consensus data is damaged", "peer", caller, "new",
+	m.o.Logger.Warn("replaced a member whose consensus data is damaged", "peer", caller, "new",
 		in.Successor)
-	return Refusal{}, records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(caller))
+	return Refusal{}, records.Commit(ctx, m.o.Consensus, pinset.DelMemberOp(caller))
 }
 
 // Retire asks the other members to replace the peer whose key is o.Key with its successor, until

@@ -80,18 +80,18 @@ type ProcessInfo struct {
 }
 
 // report handles the call "life": it returns this process's ProcessInfo with its current Age.
-func (l ProcessInfo) report(context.Context, peer.ID, struct{}) (ProcessInfo, error) {
-	l.Age = time.Since(l.Started)
-	return l, nil
+func (p ProcessInfo) report(context.Context, peer.ID, struct{}) (ProcessInfo, error) {
+	p.Age = time.Since(p.Started)
+	return p, nil
 }
 
 // startTime returns when the process started. It subtracts Age from this machine's clock, because
 // the two clocks may differ. Without an Age it returns Started.
-func (l ProcessInfo) startTime() time.Time {
-	if l.Age == 0 {
-		return l.Started
+func (p ProcessInfo) startTime() time.Time {
+	if p.Age == 0 {
+		return p.Started
 	}
-	return time.Now().Add(-l.Age)
+	return time.Now().Add(-p.Age)
 }
 
 // JoinRequest asks to make the caller a member. The connection identifies the caller.

@@ -41,45 +41,45 @@ func (r *roundTrips) add(latest roundTrip) {
 }
 
 // ownLinks describes this peer's link to each of the given members, in their order.
-func (p *Membership) ownLinks(members []peer.ID) []topology.Link {
+func (m *Membership) ownLinks(members []peer.ID) []topology.Link {
 	all := make([]topology.Link, len(members))
 	for i, id := range members {
-		switch c := p.Contacts.get(id); {
-		case id == p.o.Host.ID():
-		case p.Contacts.Responds(id):
+		switch c := m.Contacts.get(id); {
+		case id == m.o.Host.ID():
+		case m.Contacts.Responds(id):
 			all[i] = topology.Link{Up: true, Fastest: c.roundTrips.fastest, Median: c.roundTrips.median}
 		default:
-			all[i].Lost = min(time.Since(c.received), time.Since(p.process.Started)) > lostAfter
+			all[i].Lost = min(time.Since(c.received), time.Since(m.process.Started)) > lostAfter
 		}
 	}
 	return all
 }
 
 // unfitReason returns the reason why this peer should not lead now, or "".
-func (p *Membership) unfitReason() string {
-	if p.o.Edge {
+func (m *Membership) unfitReason() string {
+	if m.o.Edge {
 		return "it is an edge"
 	}
-	return p.o.Consensus.Leadership.UnfitReason()
+	return m.o.Consensus.Leadership.UnfitReason()
 }
 
 // Topology returns the links between the members, from the latest hellos. It calls no other peer
 // and reads no record.
-func (p *Membership) Topology(ctx context.Context) topology.Table {
-	members, voters := p.sortedMembers(ctx), p.o.Consensus.RaftConfig.Voters()
+func (m *Membership) Topology(ctx context.Context) topology.Table {
+	members, voters := m.sortedMembers(ctx), m.o.Consensus.RaftConfig.Voters()
 	table := make(topology.Table, len(members))
 	for i, id := range members {
-		hello := p.Contacts.get(id).Hello
-		if id == p.o.Host.ID() {
-			hello = Hello{Process: p.process.Process, Members: members, Links: p.ownLinks(members),
-				UnfitReason: p.unfitReason(), SyncTime: p.o.Consensus.Leadership.SyncTime(),
-				Node: p.o.Node.Identity}
+		hello := m.Contacts.get(id).Hello
+		if id == m.o.Host.ID() {
+			hello = Hello{Process: m.process.Process, Members: members, Links: m.ownLinks(members),
+				UnfitReason: m.unfitReason(), SyncTime: m.o.Consensus.Leadership.SyncTime(),
+				Node: m.o.Node.Identity}
 		}
 		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
-		if p.Contacts.Responds(id) {
+		if m.Contacts.Responds(id) {
 			table[i].Links, table[i].UnfitReason = hello.linksByID(), hello.UnfitReason
 			table[i].Node = hello.Node
-			table[i].Sick, table[i].SyncTime = p.Contacts.SickVolumes(id), hello.SyncTime
+			table[i].Sick, table[i].SyncTime = m.Contacts.SickVolumes(id), hello.SyncTime
 		}
 	}
 	return table

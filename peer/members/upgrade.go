@@ -31,13 +31,13 @@ var errOutdated = errors.New("not all members are known to run release " +
 	capability.CurrentRelease)
 
 // Upgrade returns the progress of the upgrade to this release, from this peer's applied state.
-func (p *Membership) Upgrade(ctx context.Context) (api.Upgrade, error) {
+func (m *Membership) Upgrade(ctx context.Context) (api.Upgrade, error) {
 	u := api.Upgrade{From: capability.PreviousRelease, To: capability.CurrentRelease,
-		Finished: capability.Finished(ctx, p.o.Consensus, capability.Current)}
+		Finished: capability.Finished(ctx, m.o.Consensus, capability.Current)}
 	if u.Finished {
 		return u, nil
 	}
-	outdated, last, err := p.Book.upgradeProgress(ctx)
+	outdated, last, err := m.Book.upgradeProgress(ctx)
 	if err != nil {
 		return api.Upgrade{}, err
 	}
@@ -66,11 +66,11 @@ func (b *AddressBook) upgradeProgress(ctx context.Context) (outdated []string, l
 
 // upgradeProgress returns the sorted names of the members with an older or unknown release, and the
 // time of the last member's upgrade. The time is zero until all members have recorded an upgrade.
-func (t *Contacts) upgradeProgress(self peer.ID, ids []peer.ID,
+func (cs *Contacts) upgradeProgress(self peer.ID, ids []peer.ID,
 	book map[peer.ID]member) (outdated []string, last time.Time) {
 	recorded := true
 	for _, id := range ids {
-		record, c := book[id], t.get(id)
+		record, c := book[id], cs.get(id)
 		if id != self && c.lowestCapability(record) < capability.Current {
 			outdated = append(outdated, cmp.Or(record.Name, c.Name, id.String()))
 		}
@@ -113,22 +113,22 @@ func (m member) currentSince() time.Time {
 
 // FinishUpgrade ends the period in which a rollback works. It is idempotent. The error is a
 // conflict that names the members with an older or unknown release.
-func (p *Membership) FinishUpgrade(ctx context.Context) error {
-	return p.finish(ctx, capability.Current, p.checkAllUpgraded)
+func (m *Membership) FinishUpgrade(ctx context.Context) error {
+	return m.finish(ctx, capability.Current, m.checkAllUpgraded)
 }
 
 // finish repairs the data of earlier releases, and records that the upgrade to a capability is
 // finished. It does neither if check fails.
-func (p *Membership) finish(ctx context.Context, n capability.Number,
+func (m *Membership) finish(ctx context.Context, n capability.Number,
 	check func(context.Context) error) error {
-	err := p.o.Consensus.Barrier(ctx)
-	if err == nil && !capability.Finished(ctx, p.o.Consensus, n) {
+	err := m.o.Consensus.Barrier(ctx)
+	if err == nil && !capability.Finished(ctx, m.o.Consensus, n) {
 		if err = check(ctx); err == nil {
-			err = p.repairOldData(ctx, n)
+			err = m.repairOldData(ctx, n)
 		}
 	}
 	if err == nil {
-		err = capability.Finish(ctx, p.o.Consensus, n, p.Now(), check)
+		err = capability.Finish(ctx, m.o.Consensus, n, m.Now(), check)
 	}
 	if err != nil {
 		return fmt.Errorf("finish the upgrade: %w", err)
@@ -138,10 +138,10 @@ func (p *Membership) finish(ctx context.Context, n capability.Number,
 
 // repairOldData lets a full disk postpone a repair to the finish of the current upgrade. Deletions
 // would free the disk, but they need the finish of the previous one.
-func (p *Membership) repairOldData(ctx context.Context, n capability.Number) error {
-	err := p.o.RepairOldData(ctx)
+func (m *Membership) repairOldData(ctx context.Context, n capability.Number) error {
+	err := m.o.RepairOldData(ctx)
 	if err != nil && ctx.Err() == nil {
-		p.o.Logger.Warn("could not repair the data of an earlier release", "error", err)
+		m.o.Logger.Warn("could not repair the data of an earlier release", "error", err)
 	}
 	if n == capability.Previous && errors.Is(err, consensus.ErrDiskFull) {
 		return nil
@@ -149,8 +149,8 @@ func (p *Membership) repairOldData(ctx context.Context, n capability.Number) err
 	return err
 }
 
-func (p *Membership) checkAllUpgraded(ctx context.Context) error {
-	outdated, _, err := p.Book.upgradeProgress(ctx)
+func (m *Membership) checkAllUpgraded(ctx context.Context) error {
+	outdated, _, err := m.Book.upgradeProgress(ctx)
 	if err != nil || len(outdated) == 0 {
 		return err
 	}
@@ -160,55 +160,55 @@ func (p *Membership) checkAllUpgraded(ctx context.Context) error {
 
 // FinishDueUpgrade finishes the upgrade if its rollback period has ended at the given time. Until
 // then it makes no call to the leader.
-func (p *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error {
-	u, err := p.Upgrade(ctx)
+func (m *Membership) FinishDueUpgrade(ctx context.Context, now time.Time) error {
+	u, err := m.Upgrade(ctx)
 	if err != nil || u.RollbackUntil.IsZero() || now.Before(u.RollbackUntil) {
 		return err
 	}
-	if err := p.FinishUpgrade(ctx); err != nil {
+	if err := m.FinishUpgrade(ctx); err != nil {
 		return err
 	}
-	p.o.Logger.Info("finished the upgrade; a rollback no longer works", "release", u.To)
+	m.o.Logger.Info("finished the upgrade; a rollback no longer works", "release", u.To)
 	return nil
 }
 
 // finishNewCluster finishes the upgrade of a newly founded cluster at once, unless a member runs
 // the previous release. Only the peer that proposed the first members does so, because only it
 // knows that the cluster is new.
-func (p *Membership) finishNewCluster(ctx context.Context) error {
-	if !p.Joiner.proposed.Load() {
+func (m *Membership) finishNewCluster(ctx context.Context) error {
+	if !m.Joiner.proposed.Load() {
 		return nil
 	}
-	if err := p.FinishUpgrade(ctx); err != nil && !errors.Is(err, errOutdated) {
+	if err := m.FinishUpgrade(ctx); err != nil && !errors.Is(err, errOutdated) {
 		return err
 	}
-	p.Joiner.proposed.Store(false)
+	m.Joiner.proposed.Store(false)
 	return nil
 }
 
 // finishPreviousUpgrade finishes the upgrade to the previous release, without which this peer is
 // not ready. That ends the rollback to the release before it.
-func (p *Membership) finishPreviousUpgrade(ctx context.Context) error {
-	if capability.Finished(ctx, p.o.Consensus, capability.Previous) {
+func (m *Membership) finishPreviousUpgrade(ctx context.Context) error {
+	if capability.Finished(ctx, m.o.Consensus, capability.Previous) {
 		return nil
 	}
-	return p.finish(ctx, capability.Previous, p.checkNoOlderMember)
+	return m.finish(ctx, capability.Previous, m.checkNoOlderMember)
 }
 
 // checkNoOlderMember fails if a member older than the previous release may be receiving the log.
 // The cluster could need its vote. A leader of this release has a majority without such members.
-func (p *Membership) checkNoOlderMember(ctx context.Context) error {
-	self := p.o.Host.ID()
-	book, err := p.Book.readLocal(ctx)
-	if err != nil || p.o.Consensus.Status().Leader == self {
+func (m *Membership) checkNoOlderMember(ctx context.Context) error {
+	self := m.o.Host.ID()
+	book, err := m.Book.readLocal(ctx)
+	if err != nil || m.o.Consensus.Status().Leader == self {
 		return err
 	}
-	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
+	ids, err := m.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return fmt.Errorf("list the members: %w", err)
 	}
 	for _, id := range ids {
-		if id != self && p.Contacts.get(id).lowestCapability(book[id]) < capability.Previous {
+		if id != self && m.Contacts.get(id).lowestCapability(book[id]) < capability.Previous {
 			return consensus.ErrUnfinishedUpgrade
 		}
 	}

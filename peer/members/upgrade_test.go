@@ -52,12 +52,12 @@ func TestUpgradeProgress(t *testing.T) {
 }
 
 func TestFullDiskPostponesARepairOnlyOnce(t *testing.T) {
-	p := &Membership{o: &Options{Logger: slog.New(slog.DiscardHandler),
+	m := &Membership{o: &Options{Logger: slog.New(slog.DiscardHandler),
 		RepairOldData: func(context.Context) error { return consensus.ErrDiskFull }}}
-	if err := p.repairOldData(t.Context(), capability.Previous); err != nil {
+	if err := m.repairOldData(t.Context(), capability.Previous); err != nil {
 		t.Errorf("the previous upgrade cannot finish: %v", err)
 	}
-	if p.repairOldData(t.Context(), capability.Current) == nil {
+	if m.repairOldData(t.Context(), capability.Current) == nil {
 		t.Error("the current upgrade can finish without the repair")
 	}
 }

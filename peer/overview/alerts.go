@@ -15,32 +15,32 @@ import (
 const maxLogLag = 10_000
 
 // alerts lists all problems, including those of the sections, the most severe first.
-func (o draft) alerts(ofSections []api.Alert) []api.Alert {
+func (d draft) alerts(ofSections []api.Alert) []api.Alert {
 	all := []api.Alert{}
-	if o.Leader == "" {
+	if d.Leader == "" {
 		all = append(all, api.Alert{Grave: true, Kind: api.AlertLeader,
 			Text: "The cluster has no leader: nothing can be pinned or unpinned.",
 			Repair: "Start the peers that are down, or repair the network between them. If most of them " +
 				"are lost for good, run \"underlay recover-majority\" on a remaining one."})
 	}
-	if o.Copies != nil && o.Copies.BelowMinimum > 0 {
-		all = append(all, o.copiesAlert())
+	if d.Copies != nil && d.Copies.BelowMinimum > 0 {
+		all = append(all, d.copiesAlert())
 	}
 	var otherSecret []string
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if len(p.Sick) > 0 {
 			all = append(all, sickAlert(p))
 			continue
 		}
 		if len(p.ReachedBy) > 0 {
-			all = append(all, o.outOfReachAlert(p))
+			all = append(all, d.outOfReachAlert(p))
 			continue
 		}
 		if !p.Answers() {
-			all = append(all, o.downAlert(p))
+			all = append(all, d.downAlert(p))
 			continue
 		}
-		all = append(all, o.alertsOf(p)...)
+		all = append(all, d.alertsOf(p)...)
 		if p.SecretDiffers {
 			otherSecret = append(otherSecret, p.Label())
 		}
@@ -52,12 +52,12 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
-	all = append(all, slices.Concat(o.linkAlerts(), o.electionAlerts(), o.roomAlerts(),
-		o.transferAlerts(), o.zoneAlerts(), o.spreadAlerts(), o.addsAlerts(), o.settingAlerts(),
-		o.mismatchAlerts(), ofSections, o.purgeAlerts())...)
-	if o.caution != "" {
+	all = append(all, slices.Concat(d.linkAlerts(), d.electionAlerts(), d.roomAlerts(),
+		d.transferAlerts(), d.zoneAlerts(), d.spreadAlerts(), d.addsAlerts(), d.settingAlerts(),
+		d.mismatchAlerts(), ofSections, d.purgeAlerts())...)
+	if d.caution != "" {
 		all = append(all, api.Alert{Kind: api.AlertVote,
-			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
+			Text: strings.ToUpper(d.caution[:1]) + d.caution[1:] + "."})
 	}
 	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(all, func(a, b api.Alert) int { return rank[a.Grave] - rank[b.Grave] })
@@ -65,20 +65,20 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 }
 
 // copiesAlert describes the pins with fewer copies than their minimum.
-func (o draft) copiesAlert() api.Alert {
+func (d draft) copiesAlert() api.Alert {
 	repair := "Replace no working disk until this ends. Start the peers that are down, make room " +
 		"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
 		"that lack a copy."
-	if o.Copies.Incomplete > 0 && !human.IsLoneVolunteer(o.Overview) {
+	if d.Copies.Incomplete > 0 && !human.IsLoneVolunteer(d.Overview) {
 		repair += " If no node has a pin's content, upload it or remove the pin."
 	}
 	return api.Alert{Kind: api.AlertCopies, Repair: repair,
-		Text: pinsHave(o.Copies.BelowMinimum) + " fewer copies than the minimum."}
+		Text: pinsHave(d.Copies.BelowMinimum) + " fewer copies than the minimum."}
 }
 
 // downAlert describes a peer that does not respond. The alert also says if another member with the
 // same name answers, as after the replacement of a disk.
-func (o draft) downAlert(p api.PeerOverview) api.Alert {
+func (d draft) downAlert(p api.PeerOverview) api.Alert {
 	a := api.Alert{Grave: true, Kind: api.AlertDown, Peer: p.ID, Since: p.Seen,
 		Text: fmt.Sprintf("%s does not answer.", p.Label()),
 		Repair: "Start it, or check its log and its network. If it is lost for good, remove it, so " +
@@ -87,7 +87,7 @@ func (o draft) downAlert(p api.PeerOverview) api.Alert {
 		a.Repair = "Start it, or check its log and its network. It is an edge, so no vote and no copy " +
 			"is missing."
 	}
-	if slices.ContainsFunc(o.Peers, func(other api.PeerOverview) bool {
+	if slices.ContainsFunc(d.Peers, func(other api.PeerOverview) bool {
 		return other.Name == p.Name && other.Answers()
 	}) {
 		a.Text = fmt.Sprintf("%s does not answer, but another member with that name does.", p.Label())
@@ -98,13 +98,13 @@ func (o draft) downAlert(p api.PeerOverview) api.Alert {
 }
 
 // alertsOf lists the problems of a peer that responds.
-func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
+func (d draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	add := func(kind, repair, format string, args ...any) {
 		found = append(found, api.Alert{Kind: kind, Peer: p.ID, Text: fmt.Sprintf(format, args...),
 			Repair: repair})
 	}
-	if o.Leader != "" && p.Consensus.Leader == "" {
-		add(api.AlertLeader, o.leaderlessRepair(p), "%s has no connection to the leader.", p.Label())
+	if d.Leader != "" && p.Consensus.Leader == "" {
+		add(api.AlertLeader, d.leaderlessRepair(p), "%s has no connection to the leader.", p.Label())
 	}
 	for _, text := range p.Apart {
 		found = append(found, api.Alert{Grave: true, Kind: api.AlertSplit,
@@ -115,17 +115,17 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	}
 	if n := p.Pins.Failed; n > 0 {
 		add(api.AlertPins, "\"underlay pin ls --status=error\" has the reasons. If the disk is full, "+
-			"make room or "+o.storeLessAdvice()+"; else upload the missing files again, or add a source "+
+			"make room or "+d.storeLessAdvice()+"; else upload the missing files again, or add a source "+
 			"for them.", "%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
 	}
-	found = slices.Concat(found, o.diskAlerts(p), o.slowAlerts(p))
+	found = slices.Concat(found, d.diskAlerts(p), d.slowAlerts(p))
 	if n := p.Disk.Damaged; n > 0 {
 		add(api.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
 			p.Label(), human.Plural(int(n), "damaged block"))
 	}
 	addExpiryAlerts(p, add)
 	found = append(found, publicAlerts(p)...)
-	if other := o.withSameNode(p); other != "" {
+	if other := d.withSameNode(p); other != "" {
 		add(api.AlertNodes, "Stop the peer that has the copy, delete ipfs/config in its data directory, "+
 			"and start it again.", "%s runs the same IPFS node as %s, so adds can stall. One has a copy "+
 			"of the other's ipfs directory.", p.Label(), other)
@@ -148,7 +148,7 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	if p.Behind > maxLogLag {
 		add(api.AlertBehind, "", "%s is %d log entries behind.", p.Label(), p.Behind)
 	}
-	if queried, ok := o.Peer(o.Asked); ok && queried.Answers() && p.Version != queried.Version {
+	if queried, ok := d.Peer(d.Asked); ok && queried.Answers() && p.Version != queried.Version {
 		add(api.AlertVersion, "Install the same version on all peers.",
 			"%s runs version %s, but %s runs version %s.", p.Label(), p.Version, queried.Label(),
 			queried.Version)

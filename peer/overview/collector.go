@@ -135,8 +135,8 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 func (c *Collector) combine(replies link.Replies[report]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o := draft{Overview: api.Overview{At: replies.At, Asked: c.peers.ID().String()}}
-	o.digests = make(map[string]map[string]string)
+	d := draft{Overview: api.Overview{At: replies.At, Asked: c.peers.ID().String()}}
+	d.digests = make(map[string]map[string]string)
 	// Build a new map of the last reports, so that the reports of former members are dropped.
 	seen := make(map[peer.ID]lastReport)
 	for _, a := range replies.All {
@@ -150,12 +150,12 @@ func (c *Collector) combine(replies link.Replies[report]) draft {
 		p.Vitals = last.health
 		p.Seen = last.at
 		p.ID = a.ID.String()
-		o.Peers = append(o.Peers, p)
-		o.digests[p.ID] = a.Value.Digests
+		d.Peers = append(d.Peers, p)
+		d.digests[p.ID] = a.Value.Digests
 		seen[a.ID] = last
 	}
 	c.lastReports = seen
-	return o
+	return d
 }
 
 // draft is an unfinished overview.
@@ -175,21 +175,21 @@ type draft struct {
 
 // addRoles marks the draining members. For members that do not respond, it also fills in their role
 // and zone from this peer's own knowledge.
-func (o *draft) addRoles(cluster placement.Cluster) {
+func (d *draft) addRoles(cluster placement.Cluster) {
 	for _, m := range cluster.Members {
 		id := m.ID.String()
-		i := slices.IndexFunc(o.Peers, func(p api.PeerOverview) bool { return p.ID == id })
+		i := slices.IndexFunc(d.Peers, func(p api.PeerOverview) bool { return p.ID == id })
 		if i < 0 {
 			// The member has joined after the reports were collected, so the overview omits it.
 			continue
 		}
-		p := &o.Peers[i]
+		p := &d.Peers[i]
 		p.Draining = m.Draining
 		if p.Answers() {
 			continue
 		}
 		p.Edge = m.Edge
-		p.Consensus.Voter = o.row(id).Voter
+		p.Consensus.Voter = d.row(id).Voter
 		p.Consensus.Spare = p.Consensus.Spare && !p.Consensus.Voter
 		if p.Seen.IsZero() && m.Zone != "" {
 			p.Tags = map[string]string{"zone": m.Zone}
@@ -199,67 +199,67 @@ func (o *draft) addRoles(cluster placement.Cluster) {
 
 // complete derives the cluster-wide fields, such as the leader and the alerts, from the members'
 // health reports.
-func (o *draft) complete() {
-	slices.SortFunc(o.Peers, func(a, b api.PeerOverview) int {
+func (d *draft) complete() {
+	slices.SortFunc(d.Peers, func(a, b api.PeerOverview) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	var furthest uint64
-	for _, p := range o.Peers {
-		if !o.hasReported(p) {
+	for _, p := range d.Peers {
+		if !d.hasReported(p) {
 			continue
 		}
 		furthest = max(furthest, p.Consensus.Applied)
 		// An isolated peer may still report a former leader, so use the leader of the highest raft term.
-		if p.Consensus.Term > o.Term || p.Consensus.Term == o.Term && o.Leader == "" {
-			o.Leader = p.Consensus.Leader
-			o.Term = p.Consensus.Term
+		if p.Consensus.Term > d.Term || p.Consensus.Term == d.Term && d.Leader == "" {
+			d.Leader = p.Consensus.Leader
+			d.Term = p.Consensus.Term
 		}
-		o.Pins = max(o.Pins, p.Pins.Total)
+		d.Pins = max(d.Pins, p.Pins.Total)
 	}
-	leader, _ := o.Peer(o.Leader)
+	leader, _ := d.Peer(d.Leader)
 	if leader.Answers() {
-		o.Transfers = o.withoutRemovedDrains(leader.Transfers)
+		d.Transfers = d.withoutRemovedDrains(leader.Transfers)
 	}
-	queried, _ := o.Peer(o.Asked)
-	o.Upgrade = queried.Upgrade
-	for i := range o.Peers {
-		p := &o.Peers[i]
+	queried, _ := d.Peer(d.Asked)
+	d.Upgrade = queried.Upgrade
+	for i := range d.Peers {
+		p := &d.Peers[i]
 		p.Transfers, p.Upgrade = nil, nil
 		p.Behind = furthest - min(furthest, p.Consensus.Applied)
 		p.Waiting = leader.Consensus.Waiting[p.ID]
 	}
-	o.addTopology()
-	o.addCount()
-	o.Room = o.room()
-	ofSections := o.summarizeSections()
-	o.Alerts = o.alerts(ofSections)
-	o.Verdict = o.summary()
-	o.explainSections()
+	d.addTopology()
+	d.addCount()
+	d.Room = d.room()
+	ofSections := d.summarizeSections()
+	d.Alerts = d.alerts(ofSections)
+	d.Verdict = d.summary()
+	d.explainSections()
 }
 
 // withoutRemovedDrains omits the drains of removed peers, which the leader may still report
 // briefly.
-func (o *draft) withoutRemovedDrains(reported *api.Transfers) *api.Transfers {
+func (d *draft) withoutRemovedDrains(reported *api.Transfers) *api.Transfers {
 	if reported == nil {
 		return nil
 	}
 	t := *reported
-	t.Drains = slices.DeleteFunc(slices.Clone(t.Drains), func(d api.Drain) bool {
-		_, member := o.Peer(d.Peer)
+	t.Drains = slices.DeleteFunc(slices.Clone(t.Drains), func(drain api.Drain) bool {
+		_, member := d.Peer(drain.Peer)
 		return !member
 	})
 	return &t
 }
 
 // addCount adds the figures that need a count of the pins.
-func (o *draft) addCount() {
-	if o.count == nil {
+func (d *draft) addCount() {
+	if d.count == nil {
 		return
 	}
-	o.Copies = &o.count.Copies
-	o.Counts = &o.count.Pins
-	for i := range o.Peers {
-		o.Peers[i].Counts = o.count.of(o.Peers[i].ID)
+	d.Copies = &d.count.Copies
+	d.Counts = &d.count.Pins
+	for i := range d.Peers {
+		d.Peers[i].Counts = d.count.of(d.Peers[i].ID)
 	}
-	o.MayLose = o.margin()
+	d.MayLose = d.margin()
 }

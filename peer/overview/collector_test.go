@@ -28,21 +28,21 @@ type self struct {
 }
 
 // SettingDigests implements overview.Self.
-func (b *self) SettingDigests() map[string]string { return b.digests }
+func (s *self) SettingDigests() map[string]string { return s.digests }
 
 // Caution implements overview.Self.
-func (b *self) Caution(context.Context) string { return "" }
+func (s *self) Caution(context.Context) string { return "" }
 
 // Cluster implements overview.Self.
-func (b *self) Cluster(context.Context) (placement.Cluster, error) {
+func (s *self) Cluster(context.Context) (placement.Cluster, error) {
 	return placement.Cluster{}, nil
 }
 
 // Voters implements overview.Self.
-func (b *self) Topology(context.Context) topology.Table { return nil }
+func (s *self) Topology(context.Context) topology.Table { return nil }
 
 // CopyRules implements overview.Self.
-func (b *self) CopyRules(context.Context) (replication.Rules, error) {
+func (s *self) CopyRules(context.Context) (replication.Rules, error) {
 	return replication.Rules{}, nil
 }
 
@@ -51,13 +51,13 @@ type noPins struct{ overview.Pins }
 
 func (noPins) Totals() pinset.Totals { return pinset.Totals{} }
 
-func (b *self) Vitals(ctx context.Context) (api.Vitals, error) {
-	b.calls.Add(1)
-	if b.hangs.Load() {
+func (s *self) Vitals(ctx context.Context) (api.Vitals, error) {
+	s.calls.Add(1)
+	if s.hangs.Load() {
 		<-ctx.Done()
 		return api.Vitals{}, ctx.Err()
 	}
-	return b.health, nil
+	return s.health, nil
 }
 
 // node is a member of a network, with its state.
@@ -73,11 +73,11 @@ func join(t *testing.T, names ...string) (nodes []node) {
 	network := proxytest.NewNetwork()
 	for _, name := range names {
 		m := network.Join(t, name)
-		b := &self{health: api.Vitals{ID: m.ID().String(), Name: name, Version: "1",
+		s := &self{health: api.Vitals{ID: m.ID().String(), Name: name, Version: "1",
 			Consensus: api.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
-		c := overview.New(b, m, noPins{}, slog.New(slog.DiscardHandler))
+		c := overview.New(s, m, noPins{}, slog.New(slog.DiscardHandler))
 		network.SetAddr(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
-		nodes = append(nodes, node{b, m, c})
+		nodes = append(nodes, node{s, m, c})
 	}
 	for _, p := range nodes {
 		p.health.Consensus.Leader = nodes[0].member.ID().String()
@@ -85,19 +85,19 @@ func join(t *testing.T, names ...string) (nodes []node) {
 	return nodes
 }
 
-func (p node) look(t *testing.T) api.Overview {
+func (n node) look(t *testing.T) api.Overview {
 	t.Helper()
-	o, err := p.collector.Overview(t.Context())
+	o, err := n.collector.Overview(t.Context())
 	testkit.Must(t, err)
 	return o
 }
 
 // find returns a peer from an overview.
-func find(t *testing.T, o api.Overview, p node) api.PeerOverview {
+func find(t *testing.T, o api.Overview, n node) api.PeerOverview {
 	t.Helper()
-	found, ok := o.Peer(p.member.ID().String())
+	found, ok := o.Peer(n.member.ID().String())
 	if !ok {
-		t.Fatalf("%s is not in the overview: %+v", p.health.Name, o)
+		t.Fatalf("%s is not in the overview: %+v", n.health.Name, o)
 	}
 	return found
 }

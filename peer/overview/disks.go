@@ -11,18 +11,18 @@ import (
 
 // addSickness makes the members with a sick volume count as down. Their hellos name the volume,
 // because such members may not reply to the survey.
-func (o *draft) addSickness() {
-	for i := range o.Peers {
-		p := &o.Peers[i]
-		if p.Sick = o.row(p.ID).Sick; len(p.Sick) > 0 {
+func (d *draft) addSickness() {
+	for i := range d.Peers {
+		p := &d.Peers[i]
+		if p.Sick = d.row(p.ID).Sick; len(p.Sick) > 0 {
 			p.Error = human.Sickness(p.Sick)
 		}
 	}
 }
 
 // hasReported reports whether the vitals of p are current. Those of a sick peer may be.
-func (o draft) hasReported(p api.PeerOverview) bool {
-	return p.Answers() || len(p.Sick) > 0 && p.Seen.Equal(o.At)
+func (d draft) hasReported(p api.PeerOverview) bool {
+	return p.Answers() || len(p.Sick) > 0 && p.Seen.Equal(d.At)
 }
 
 func sickAlert(p api.PeerOverview) api.Alert {
@@ -37,9 +37,9 @@ func sickAlert(p api.PeerOverview) api.Alert {
 }
 
 // slowAlerts returns an alert if the log of p is much slower than those of the other voters.
-func (o draft) slowAlerts(p api.PeerOverview) []api.Alert {
-	row := o.row(p.ID)
-	if !o.topology.IsSlow(row) {
+func (d draft) slowAlerts(p api.PeerOverview) []api.Alert {
+	row := d.row(p.ID)
+	if !d.topology.IsSlow(row) {
 		return nil
 	}
 	return []api.Alert{{Kind: api.AlertSlow, Peer: p.ID,
@@ -50,11 +50,11 @@ func (o draft) slowAlerts(p api.PeerOverview) []api.Alert {
 }
 
 // withSameNode returns the label of another member that runs the IPFS node of p, or "".
-func (o draft) withSameNode(p api.PeerOverview) string {
-	node := o.row(p.ID).Node
-	for _, m := range o.topology {
+func (d draft) withSameNode(p api.PeerOverview) string {
+	node := d.row(p.ID).Node
+	for _, m := range d.topology {
 		if node != "" && m.Node == node && m.ID.String() != p.ID {
-			other, _ := o.Peer(m.ID.String())
+			other, _ := d.Peer(m.ID.String())
 			return other.Label()
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 // transferAlerts returns alerts for the pins and drains for which the leader finds no suitable
 // holder.
-func (o draft) transferAlerts() (found []api.Alert) {
-	t := o.Transfers
+func (d draft) transferAlerts() (found []api.Alert) {
+	t := d.Transfers
 	if t == nil {
 		return nil
 	}
@@ -29,13 +29,13 @@ func (o draft) transferAlerts() (found []api.Alert) {
 			Repair: "Make room in the other zones, or add a peer there. The copies then move by " +
 				"themselves."})
 	}
-	for _, d := range t.Drains {
-		if why := human.DrainObstacle(d); why != "" {
-			p, _ := o.Peer(d.Peer)
-			found = append(found, api.Alert{Kind: api.AlertDrain, Peer: d.Peer,
+	for _, drain := range t.Drains {
+		if why := human.DrainObstacle(drain); why != "" {
+			p, _ := d.Peer(drain.Peer)
+			found = append(found, api.Alert{Kind: api.AlertDrain, Peer: drain.Peer,
 				Text: fmt.Sprintf("The drain of %s cannot finish: %s.", p.Label(), why),
 				Repair: "Add a peer or make room, and it goes on by itself. \"underlay peers drain " +
-					"--cancel " + d.Peer + "\" ends it."})
+					"--cancel " + drain.Peer + "\" ends it."})
 		}
 	}
 	return found
@@ -43,38 +43,38 @@ func (o draft) transferAlerts() (found []api.Alert) {
 
 // addsAlerts returns an alert if adds need every peer, or more peers than answer. Waiting may never
 // end that, so it must enter neither the caution nor the margin: rolling updates wait for those.
-func (o draft) addsAlerts() []api.Alert {
-	scope, risk := "With the default number of copies", human.AddsAtRisk(o.Overview, o.copies.Min)
+func (d draft) addsAlerts() []api.Alert {
+	scope, risk := "With the default number of copies", human.AddsAtRisk(d.Overview, d.copies.Min)
 	if risk == "" {
 		scope, risk = "For resources with their own number of copies",
-			human.AddsAtRisk(o.Overview, o.ownMinimum)
+			human.AddsAtRisk(d.Overview, d.ownMinimum)
 	}
-	if risk == "" || o.Leader == "" {
+	if risk == "" || d.Leader == "" {
 		return nil
 	}
 	repair := "Add a peer, or give \"underlay copies\" a range with a lower minimum, or \"all\"."
-	if o.Answering() < len(o.Peers) {
+	if d.Answering() < len(d.Peers) {
 		repair = "Start the peers that are down, or lower the minimum with \"underlay copies\"."
 	}
 	return []api.Alert{{Kind: api.AlertAdds, Text: scope + ", " + risk + ".", Repair: repair}}
 }
 
 // placesPins reports whether pins are assigned to chosen holders, and not all stored on every peer.
-func (o draft) placesPins() bool {
-	return o.sharesStorage() || slices.ContainsFunc(o.Peers, func(p api.PeerOverview) bool {
+func (d draft) placesPins() bool {
+	return d.sharesStorage() || slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool {
 		return p.Counts != nil && p.Counts.Assigned > 0
 	})
 }
 
 // zoneAlerts returns alerts if the copies of a pin may end up in one zone: some peers have no zone
 // tag, or only one of several zones takes pins.
-func (o draft) zoneAlerts() (found []api.Alert) {
-	if !o.placesPins() || o.copies.Max == 1 {
+func (d draft) zoneAlerts() (found []api.Alert) {
+	if !d.placesPins() || d.copies.Max == 1 {
 		return nil
 	}
 	zones, open := make(map[string]bool), make(map[string]bool)
 	var untagged []string
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		zone := p.Tags["zone"]
 		takesPins := p.Answers() && !p.Draining
 		switch {

@@ -28,10 +28,10 @@ func sharing(change func(*draft)) draft {
 	return o
 }
 
-func everyPeer(o *draft) { o.copies = api.CopyRange{Min: -1, Max: -1} }
+func everyPeer(d *draft) { d.copies = api.CopyRange{Min: -1, Max: -1} }
 
 func leaderReports(t api.Transfers) func(*draft) {
-	return func(o *draft) { o.Peers[0].Transfers = &t }
+	return func(d *draft) { d.Peers[0].Transfers = &t }
 }
 
 func draining(d api.Drain) func(*draft) {
@@ -39,9 +39,9 @@ func draining(d api.Drain) func(*draft) {
 	return leaderReports(api.Transfers{Drains: []api.Drain{d}})
 }
 
-func fill(o *draft, peers int) {
+func fill(d *draft, peers int) {
 	for i := range peers {
-		o.Peers[i].Disk = api.DiskVitals{Used: 10 * gib}
+		d.Peers[i].Disk = api.DiskVitals{Used: 10 * gib}
 	}
 }
 
@@ -67,7 +67,7 @@ func TestAlertsAboutHolders(t *testing.T) {
 			"drain", "too few other peers"},
 		"the drain of a removed peer": {
 			leaderReports(api.Transfers{Drains: []api.Drain{{Peer: "gone", NoPeer: 4}}}), "", ""},
-		"a peer without a zone": {func(o *draft) { o.Peers[1].Tags = nil }, "zones", "zone tag: peer2."},
+		"a peer without a zone": {func(d *draft) { d.Peers[1].Tags = nil }, "zones", "zone tag: peer2."},
 		"zones do not matter":   {func(o *draft) { o.Peers[1].Tags = nil; everyPeer(o) }, "", ""},
 		"an edge without a zone": {func(o *draft) {
 			o.Peers[1].Tags = nil
@@ -102,7 +102,7 @@ func TestAlertsAboutHolders(t *testing.T) {
 }
 
 func TestMayLose(t *testing.T) {
-	copies := func(n int) func(*draft) { return func(o *draft) { o.count.byCopies[n]++ } }
+	copies := func(n int) func(*draft) { return func(d *draft) { d.count.byCopies[n]++ } }
 	for name, test := range map[string]struct {
 		change       func(*draft)
 		margin, next string
@@ -152,11 +152,11 @@ func TestAddsNeedTheirMinimum(t *testing.T) {
 			alert: "adds fail", next: "until more peers answer", safety: "adds fail already"},
 	} {
 		with := func(low, own int) draft {
-			return sharing(func(o *draft) {
-				clear(o.count.byCopies)
-				o.copies, o.ownMinimum = api.CopyRange{Min: low, Max: low}, own
+			return sharing(func(d *draft) {
+				clear(d.count.byCopies)
+				d.copies, d.ownMinimum = api.CopyRange{Min: low, Max: low}, own
 				if row.last != nil {
-					row.last(&o.Peers[4])
+					row.last(&d.Peers[4])
 				}
 			})
 		}

@@ -20,14 +20,14 @@ const linkRepair = "One member of each pair must be able to dial the other. Open
 	"VPN works too."
 
 // addTopology marks a member if only other peers reach it, or if writes depend on it.
-func (o *draft) addTopology() {
-	queried := o.row(o.Asked)
-	for i := range o.Peers {
-		p := &o.Peers[i]
-		row := o.row(p.ID)
-		p.Essential = o.topology.IsEssential(row)
-		if !p.Answers() && o.topology.Disconnected(queried, row) {
-			for _, m := range o.topology.ReachedBy(row) {
+func (d *draft) addTopology() {
+	queried := d.row(d.Asked)
+	for i := range d.Peers {
+		p := &d.Peers[i]
+		row := d.row(p.ID)
+		p.Essential = d.topology.IsEssential(row)
+		if !p.Answers() && d.topology.Disconnected(queried, row) {
+			for _, m := range d.topology.ReachedBy(row) {
 				p.ReachedBy = append(p.ReachedBy, m.ID.String())
 			}
 		}
@@ -35,8 +35,8 @@ func (o *draft) addTopology() {
 }
 
 // row returns a member's row of the topology, or an empty one.
-func (o draft) row(id string) topology.Member {
-	for _, m := range o.topology {
+func (d draft) row(id string) topology.Member {
+	for _, m := range d.topology {
 		if m.ID.String() == id {
 			return m
 		}
@@ -45,9 +45,9 @@ func (o draft) row(id string) topology.Member {
 }
 
 // outOfReachAlert describes a member that answers other peers, but not the queried one.
-func (o draft) outOfReachAlert(p api.PeerOverview) api.Alert {
+func (d draft) outOfReachAlert(p api.PeerOverview) api.Alert {
 	var others []string
-	for _, m := range o.Peers {
+	for _, m := range d.Peers {
 		if slices.Contains(p.ReachedBy, m.ID) {
 			others = append(others, m.Label())
 		}
@@ -59,19 +59,19 @@ func (o draft) outOfReachAlert(p api.PeerOverview) api.Alert {
 
 // linkAlerts describes the pairs of members that cannot reach each other, and the consequences.
 // Waiting does not end them, so they never enter the caution or the margin of voters.
-func (o draft) linkAlerts() (all []api.Alert) {
+func (d draft) linkAlerts() (all []api.Alert) {
 	var rows topology.Table
-	for _, p := range o.Peers {
-		row := o.row(p.ID)
+	for _, p := range d.Peers {
+		row := d.row(p.ID)
 		for i, earlier := range rows {
-			if o.topology.Disconnected(earlier, row) {
+			if d.topology.Disconnected(earlier, row) {
 				all = append(all, api.Alert{Kind: api.AlertLinks, Repair: linkRepair,
-					Text: fmt.Sprintf("%s and %s cannot reach each other.", o.Peers[i].Label(), p.Label())})
+					Text: fmt.Sprintf("%s and %s cannot reach each other.", d.Peers[i].Label(), p.Label())})
 			}
 		}
 		rows = append(rows, row)
 	}
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if p.Essential {
 			all = append(all, api.Alert{Kind: api.AlertLinks, Peer: p.ID, Repair: linkRepair,
 				Text: fmt.Sprintf("The loss of %s stops writes, because no other voter would reach a "+
@@ -82,10 +82,10 @@ func (o draft) linkAlerts() (all []api.Alert) {
 }
 
 // leaderlessRepair returns the remedy for a member that has no connection to the leader.
-func (o draft) leaderlessRepair(p api.PeerOverview) string {
+func (d draft) leaderlessRepair(p api.PeerOverview) string {
 	const check = "Check the network between it and the leader"
-	for _, m := range o.topology.BetterLeaders(o.row(o.Leader).ID) {
-		if better, found := o.Peer(m.ID.String()); found && m.Reaches(o.row(p.ID)) {
+	for _, m := range d.topology.BetterLeaders(d.row(d.Leader).ID) {
+		if better, found := d.Peer(m.ID.String()); found && m.Reaches(d.row(p.ID)) {
 			return fmt.Sprintf("%s, or run \"underlay peers lead %[2]s\" on %[2]s.", check,
 				better.Label())
 		}
@@ -94,10 +94,10 @@ func (o draft) leaderlessRepair(p api.PeerOverview) string {
 }
 
 // electionAlerts warns if leaders keep stepping down after heartbeat timeouts.
-func (o draft) electionAlerts() []api.Alert {
+func (d draft) electionAlerts() []api.Alert {
 	stepDowns := 0
-	for _, p := range o.Peers {
-		if o.At.Sub(p.Seen) < consensus.StepDownWindow {
+	for _, p := range d.Peers {
+		if d.At.Sub(p.Seen) < consensus.StepDownWindow {
 			stepDowns += p.Consensus.StepDowns
 		}
 	}
@@ -106,7 +106,7 @@ func (o draft) electionAlerts() []api.Alert {
 	}
 	text := fmt.Sprintf("Late heartbeats have caused %d elections in the last %.0f minutes.",
 		stepDowns, consensus.StepDownWindow.Minutes())
-	if slowest := o.topology.SlowestRoundTrip().Round(time.Millisecond); slowest > 0 {
+	if slowest := d.topology.SlowestRoundTrip().Round(time.Millisecond); slowest > 0 {
 		text += fmt.Sprintf(" Round trips between the voters take up to %s.", slowest)
 	}
 	return []api.Alert{{Kind: api.AlertElections, Text: text,

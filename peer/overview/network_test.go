@@ -38,8 +38,8 @@ func serverAndHomes(queried, leader int) draft {
 }
 
 // alertText returns all alerts with their remedies.
-func (o draft) alertText() (text string) {
-	for _, a := range o.Alerts {
+func (d draft) alertText() (text string) {
+	for _, a := range d.Alerts {
 		text += a.Text + " " + a.Repair + "\n"
 	}
 	return text

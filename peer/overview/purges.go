@@ -15,8 +15,8 @@ const maxPurgeDelay = 2 * time.Minute
 
 // purgeAlerts returns an alert if the leader's requests to purge a CDN's cache fail, or have waited
 // longer than maxPurgeDelay.
-func (o draft) purgeAlerts() []api.Alert {
-	leader, ok := o.Peer(o.Leader)
+func (d draft) purgeAlerts() []api.Alert {
+	leader, ok := d.Peer(d.Leader)
 	if !ok || leader.Purges == nil || leader.Purges.Waiting == 0 {
 		return nil
 	}

@@ -60,12 +60,12 @@ func newRecounter(pins Pins, logger *slog.Logger) *recounter {
 
 // recent returns the result of a recent recount that was made with the given member states. It
 // waits up to countTimeout for such a result, and returns nil if none arrives.
-func (c *recounter) recent(ctx context.Context, states []memberState) *count {
+func (r *recounter) recent(ctx context.Context, states []memberState) *count {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	for {
-		done := c.done.Next()
-		if found := c.request(states); found != nil {
+		done := r.done.Next()
+		if found := r.request(states); found != nil {
 			return found
 		}
 		select {
@@ -78,26 +78,26 @@ func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 
 // request schedules another recount without waiting for it. It returns the last result, or nil if
 // that has expired or was counted with different member states.
-func (c *recounter) request(states []memberState) *count {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	syncs.Notify(c.requested)
-	if !slices.Equal(c.states, states) {
-		c.states = states
-		syncs.Notify(c.changed)
+func (r *recounter) request(states []memberState) *count {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	syncs.Notify(r.requested)
+	if !slices.Equal(r.states, states) {
+		r.states = states
+		syncs.Notify(r.changed)
 	}
-	if !slices.Equal(c.counted, states) || time.Now().After(c.expires) {
+	if !slices.Equal(r.counted, states) || time.Now().After(r.expires) {
 		return nil
 	}
-	return c.last
+	return r.last
 }
 
 // abandon ends a running recount, because the counts can be derived again.
-func (c *recounter) abandon() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.cancel()
-	drain(c.requested)
+func (r *recounter) abandon() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.cancel()
+	drain(r.requested)
 }
 
 // drain removes a pending signal.
@@ -109,54 +109,54 @@ func drain(signal chan struct{}) {
 }
 
 // serve runs a recount whenever one is requested, with a pause after each, until ctx is cancelled.
-func (c *recounter) serve(ctx context.Context) {
+func (r *recounter) serve(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
-		case <-c.requested:
+		case <-r.requested:
 		case <-ctx.Done():
 			return
 		}
 		select {
-		case <-time.After(c.recount(ctx)):
-		case <-c.changed:
+		case <-time.After(r.recount(ctx)):
+		case <-r.changed:
 		case <-ctx.Done():
 		}
 	}
 }
 
 // recount runs one recount, and returns the pause before the next.
-func (c *recounter) recount(ctx context.Context) (pause time.Duration) {
+func (r *recounter) recount(ctx context.Context) (pause time.Duration) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c.mu.Lock()
-	c.cancel = cancel
-	c.mu.Unlock()
-	if !c.awaitScans(ctx) {
+	r.mu.Lock()
+	r.cancel = cancel
+	r.mu.Unlock()
+	if !r.awaitScans(ctx) {
 		return 0
 	}
-	c.mu.Lock()
-	states := c.states
-	drain(c.changed) // an earlier change must not end the pause after this recount
-	c.mu.Unlock()
+	r.mu.Lock()
+	states := r.states
+	drain(r.changed) // an earlier change must not end the pause after this recount
+	r.mu.Unlock()
 	begin := time.Now()
-	found, err := c.count(ctx)
+	found, err := r.count(ctx)
 	pause = max(countPause, pauseFactor*time.Since(begin))
 	switch {
 	case ctx.Err() != nil:
 		return countPause
 	case err != nil:
-		c.logger.Debug("cannot count the copies of the pins", "error", err)
+		r.logger.Debug("cannot count the copies of the pins", "error", err)
 	default:
-		c.save(states, found, 2*pause)
+		r.save(states, found, 2*pause)
 	}
 	return pause
 }
 
 // awaitScans waits as long as the scan of a large pinset takes, and then for another request. It
 // returns false if ctx ends first.
-func (c *recounter) awaitScans(ctx context.Context) bool {
+func (r *recounter) awaitScans(ctx context.Context) bool {
 	pins := 0
-	for _, group := range c.pins.Totals().Groups {
+	for _, group := range r.pins.Totals().Groups {
 		pins += group.Pins
 	}
 	if pins < scanRate {
@@ -165,9 +165,9 @@ func (c *recounter) awaitScans(ctx context.Context) bool {
 	if !syncs.Sleep(ctx, time.Duration(pins/scanRate)*time.Second) {
 		return false
 	}
-	drain(c.requested)
+	drain(r.requested)
 	select {
-	case <-c.requested:
+	case <-r.requested:
 		return true
 	case <-ctx.Done():
 		return false
@@ -175,10 +175,10 @@ func (c *recounter) awaitScans(ctx context.Context) bool {
 }
 
 // count reads the status of all pins from the members.
-func (c *recounter) count(ctx context.Context) (*count, error) {
+func (r *recounter) count(ctx context.Context) (*count, error) {
 	found := newCount()
 	found.Pins.AsOf = time.Now()
-	err := c.pins.StatusAll(consensus.WithStale(ctx), clusterapi.TrackerStatusUndefined,
+	err := r.pins.StatusAll(consensus.WithStale(ctx), clusterapi.TrackerStatusUndefined,
 		func(s pinstatus.Status) error {
 			found.add(s, 1)
 			return nil
@@ -191,11 +191,11 @@ func (c *recounter) count(ctx context.Context) (*count, error) {
 
 // save stores the result of a recount. The result expires after lifetime: recounts run only on
 // request, so it could otherwise become arbitrarily old.
-func (c *recounter) save(states []memberState, found *count, lifetime time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.last = found
-	c.counted = states
-	c.expires = time.Now().Add(lifetime)
-	c.done.Wake()
+func (r *recounter) save(states []memberState, found *count, lifetime time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last = found
+	r.counted = states
+	r.expires = time.Now().Add(lifetime)
+	r.done.Wake()
 }

@@ -35,19 +35,19 @@ func (c *Collector) ownReport(ctx context.Context) (report, error) {
 }
 
 // summarizeSections fills in the fields of the sections, and returns their alerts.
-func (o *draft) summarizeSections() (alerts []api.Alert) {
-	for _, s := range o.sections {
+func (d *draft) summarizeSections() (alerts []api.Alert) {
+	for _, s := range d.sections {
 		if s.Summarize != nil {
-			alerts = append(alerts, s.Summarize(&o.Overview)...)
+			alerts = append(alerts, s.Summarize(&d.Overview)...)
 		}
 	}
 	return alerts
 }
 
-func (o *draft) explainSections() {
-	for _, s := range o.sections {
+func (d *draft) explainSections() {
+	for _, s := range d.sections {
 		if s.Explain != nil {
-			s.Explain(&o.Overview)
+			s.Explain(&d.Overview)
 		}
 	}
 }

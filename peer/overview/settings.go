@@ -12,13 +12,13 @@ import (
 // mismatchAlerts returns an alert for each setting that must agree and does not. It compares the
 // responding members that report the setting. Waiting never ends these alerts, so they enter
 // neither the caution nor the margin.
-func (o draft) mismatchAlerts() (found []api.Alert) {
+func (d draft) mismatchAlerts() (found []api.Alert) {
 	peers := make(map[string]map[string][]string) // by setting and digest
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if !p.Answers() {
 			continue
 		}
-		for setting, digest := range o.digests[p.ID] {
+		for setting, digest := range d.digests[p.ID] {
 			if peers[setting] == nil {
 				peers[setting] = make(map[string][]string)
 			}
@@ -54,10 +54,10 @@ func describeGroups(byDigest map[string][]string) string {
 }
 
 // settingAlerts returns an alert if the members' settings name different numbers of copies.
-func (o draft) settingAlerts() []api.Alert {
+func (d draft) settingAlerts() []api.Alert {
 	// names maps each configured number of copies to the members that have it in their settings.
 	names := make(map[string][]string)
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if c := p.CopiesSetting; c != nil && p.Answers() {
 			copies := human.Copies(c.Min, c.Max)
 			names[copies] = append(names[copies], p.Label())

@@ -19,25 +19,25 @@ const (
 )
 
 // room returns the usable space of the members that take pins now.
-func (o draft) room() *api.Room {
+func (d draft) room() *api.Room {
 	var free, size []uint64
-	for _, p := range o.Peers {
-		if p.Answers() && !p.Edge && (!p.Draining || !o.sharesStorage()) {
+	for _, p := range d.Peers {
+		if p.Answers() && !p.Edge && (!p.Draining || !d.sharesStorage()) {
 			free = append(free, p.Disk.Room())
 			size = append(size, p.Disk.Used+p.Disk.Free)
 		}
 	}
 	copies := len(free)
-	if o.sharesStorage() {
-		copies = max(o.copies.Min, min(o.copies.Max, len(free)))
+	if d.sharesStorage() {
+		copies = max(d.copies.Min, min(d.copies.Max, len(free)))
 	}
-	return &api.Room{Copies: o.copies, Free: usableSpace(free, copies),
+	return &api.Room{Copies: d.copies, Free: usableSpace(free, copies),
 		Size: usableSpace(size, copies)}
 }
 
 // sharesStorage reports whether pins get a fixed number of copies by default, instead of a copy on
 // every peer.
-func (o draft) sharesStorage() bool { return o.copies.Max > 0 }
+func (d draft) sharesStorage() bool { return d.copies.Max > 0 }
 
 // usableSpace returns how many bytes of content fit on members with the given free space, if each
 // copy must be on a different member.
@@ -61,40 +61,40 @@ func usableSpace(spaces []uint64, copies int) uint64 {
 
 // othersHaveSpace reports whether the cluster has enough free space to put new content on other
 // members when one member is full.
-func (o draft) othersHaveSpace() bool {
-	return o.sharesStorage() && o.Room.Free >= minFreeSpace &&
-		float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)
+func (d draft) othersHaveSpace() bool {
+	return d.sharesStorage() && d.Room.Free >= minFreeSpace &&
+		float64(d.Room.Free) >= lowDisk*float64(d.Room.Size)
 }
 
 // roomAlerts returns an alert if the cluster as a whole is nearly full. It applies only if pins
 // have a fixed number of copies; otherwise diskAlerts covers each peer.
-func (o draft) roomAlerts() []api.Alert {
-	if !o.sharesStorage() || o.Room.Size == 0 || o.othersHaveSpace() {
+func (d draft) roomAlerts() []api.Alert {
+	if !d.sharesStorage() || d.Room.Size == 0 || d.othersHaveSpace() {
 		return nil
 	}
-	return []api.Alert{{Kind: api.AlertRoom, Grave: o.Room.Free < minFreeSpace,
-		Text:   "The cluster is nearly full. It has room for " + human.Room(*o.Room) + ".",
-		Repair: "Add a peer, enlarge the smaller disks, or " + o.storeLessAdvice() + "."}}
+	return []api.Alert{{Kind: api.AlertRoom, Grave: d.Room.Free < minFreeSpace,
+		Text:   "The cluster is nearly full. It has room for " + human.Room(*d.Room) + ".",
+		Repair: "Add a peer, enlarge the smaller disks, or " + d.storeLessAdvice() + "."}}
 }
 
 // storeLessAdvice says how to release space. A volunteer cannot remove the pins of its mirror.
-func (o draft) storeLessAdvice() string {
-	if slices.ContainsFunc(o.Peers, func(p api.PeerOverview) bool { return p.Volunteer }) {
+func (d draft) storeLessAdvice() string {
+	if slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool { return p.Volunteer }) {
 		return "lower the mirror's limit with \"underlay mirrors set volunteer --max SIZE\""
 	}
 	return "remove pins"
 }
 
 // diskAlerts returns an alert if a peer's disk is full, or will be.
-func (o draft) diskAlerts(p api.PeerOverview) []api.Alert {
+func (d draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	a := api.Alert{Kind: api.AlertDisk, Peer: p.ID,
-		Repair: "Raise storage.max, enlarge the disk, or " + o.storeLessAdvice() +
+		Repair: "Raise storage.max, enlarge the disk, or " + d.storeLessAdvice() +
 			" and run \"underlay gc\"."}
 	fullIn := time.Duration(p.Disk.FullIn) * time.Second
 	switch all := p.Disk.Used + p.Disk.Free; {
 	case all > 0 && p.Disk.Fill() > 1-lowDisk:
 		a.Text = fmt.Sprintf("The disk of %s is nearly full.", p.Label())
-	case human.IsLoneVolunteer(o.Overview): // its growth ends at the mirror's limit
+	case human.IsLoneVolunteer(d.Overview): // its growth ends at the mirror's limit
 		return nil
 	case fullIn > 0 && fullIn < fullSoon:
 		a.Text = fmt.Sprintf("The disk of %s will be full in %s at the current rate.", p.Label(),
@@ -102,8 +102,8 @@ func (o draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	default:
 		return nil
 	}
-	if !p.Edge && o.othersHaveSpace() {
-		a.Repair = "Other peers take new content: the cluster has room for " + human.Room(*o.Room) +
+	if !p.Edge && d.othersHaveSpace() {
+		a.Repair = "Other peers take new content: the cluster has room for " + human.Room(*d.Room) +
 			". \"underlay balance\" shows whether pins are transferred to them."
 	}
 	return []api.Alert{a}

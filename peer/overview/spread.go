@@ -11,13 +11,13 @@ import (
 // spreadAlerts returns an alert if the loss of one node or zone would take the majority of the
 // voters. The peers' tags name both. Waiting may never end this alert, so it enters neither the
 // caution nor the margin.
-func (o draft) spreadAlerts() []api.Alert {
-	voters, _ := o.votes()
+func (d draft) spreadAlerts() []api.Alert {
+	voters, _ := d.votes()
 	if voters < 3 { // the summary says that no peer may fail
 		return nil
 	}
 	for _, tag := range []string{"node", "zone"} {
-		counts := o.votersByTag(tag)
+		counts := d.votersByTag(tag)
 		for _, place := range slices.Sorted(maps.Keys(counts)) {
 			if 2*counts[place] < voters {
 				continue
@@ -35,9 +35,9 @@ func (o draft) spreadAlerts() []api.Alert {
 }
 
 // votersByTag counts the voters by their value of a tag. It leaves out those without one.
-func (o draft) votersByTag(tag string) map[string]int {
+func (d draft) votersByTag(tag string) map[string]int {
 	counts := make(map[string]int)
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if value := p.Tags[tag]; value != "" && p.Consensus.Voter {
 			counts[value]++
 		}

@@ -25,9 +25,9 @@ func TestSpreadOfVoters(t *testing.T) {
 		"spares do not help":    {"aabcd", "-----", 3, "it has 2 of the 3 voters"},
 		"a single voter":        {"aaaaa", "xxxxx", 1, ""},
 	} {
-		withSpares := func(o *draft) {
-			for i := test.voters; i < len(o.Peers); i++ {
-				withoutVote(&o.Peers[i], false)
+		withSpares := func(d *draft) {
+			for i := test.voters; i < len(d.Peers); i++ {
+				withoutVote(&d.Peers[i], false)
 			}
 		}
 		o := sharing(func(o *draft) {

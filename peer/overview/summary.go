@@ -10,42 +10,42 @@ import (
 )
 
 // summary sums up the overview in a grade.
-func (o draft) summary() api.Verdict {
-	v := api.Verdict{Grade: api.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
-	if mirrors := o.mirrorsText(); mirrors != "" {
+func (d draft) summary() api.Verdict {
+	v := api.Verdict{Grade: api.Good, Text: d.availabilityText(), Next: d.nextFailureText()}
+	if mirrors := d.mirrorsText(); mirrors != "" {
 		v.Text += " " + mirrors
 	}
 	switch {
-	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
+	case d.Leader == "" || d.Copies != nil && d.Copies.Away > 0:
 		v.Grade = api.Bad
-	case len(o.Alerts) > 0 || o.Copies == nil && o.Pins > 0:
+	case len(d.Alerts) > 0 || d.Copies == nil && d.Pins > 0:
 		v.Grade = api.Warn
 	}
 	return v
 }
 
 // availabilityText returns the sentence that says whether all content can be read.
-func (o draft) availabilityText() string {
-	allAnswer, damaged := o.Answering() == len(o.Peers), o.damagedPeers()
-	held := o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0
-	mirrorsComplete := o.mirrorsText() == ""
+func (d draft) availabilityText() string {
+	allAnswer, damaged := d.Answering() == len(d.Peers), d.damagedPeers()
+	held := d.Copies != nil && d.Copies.Away+d.Copies.Incomplete == 0
+	mirrorsComplete := d.mirrorsText() == ""
 	switch {
-	case allAnswer && o.Pins == 0 && mirrorsComplete:
+	case allAnswer && d.Pins == 0 && mirrorsComplete:
 		return "Everything works. Nothing is pinned yet."
-	case held && o.Pins > 0 && len(damaged) > 0 && o.intactCopies() == 0:
-		return pinstatus.Availability(o.Peers, o.Pins, o.Copies, damaged...)
+	case held && d.Pins > 0 && len(damaged) > 0 && d.intactCopies() == 0:
+		return pinstatus.Availability(d.Peers, d.Pins, d.Copies, damaged...)
 	case allAnswer && held && mirrorsComplete:
 		return "Everything is available."
-	case allAnswer && held && o.Pins > 0:
+	case allAnswer && held && d.Pins > 0:
 		return "All pins are available."
 	}
-	return pinstatus.Availability(o.Peers, o.Pins, o.Copies)
+	return pinstatus.Availability(d.Peers, d.Pins, d.Copies)
 }
 
 // mirrorsText returns the sentence about failing or partial mirrors, or "" if there are none.
-func (o draft) mirrorsText() string {
+func (d draft) mirrorsText() string {
 	var failing, partial int
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if p.Answers() { // each peer reports the mirrors of the whole cluster
 			failing, partial = max(failing, len(p.FailingMirrors)), max(partial, p.PartialMirrors)
 		}
@@ -64,8 +64,8 @@ func (o draft) mirrorsText() string {
 }
 
 // damagedPeers returns the names of the storing peers that wait for the repair of blocks.
-func (o draft) damagedPeers() (names []string) {
-	for _, p := range o.Peers {
+func (d draft) damagedPeers() (names []string) {
+	for _, p := range d.Peers {
 		if p.Answers() && !p.Edge && p.Disk.Damaged > 0 {
 			names = append(names, p.Label())
 		}
@@ -75,85 +75,85 @@ func (o draft) damagedPeers() (names []string) {
 
 // intactCopies returns a lower bound for the number of intact, reachable copies of every pin. It
 // subtracts one for each peer with damaged blocks, because that peer does not know at once which
-// pins are affected. o.count must not be nil.
-func (o draft) intactCopies() int {
+// pins are affected. d.count must not be nil.
+func (d draft) intactCopies() int {
 	stores := 0
-	for _, p := range o.Peers {
+	for _, p := range d.Peers {
 		if p.Answers() && !p.Edge {
 			stores++
 		}
 	}
-	return max(0, o.count.fewestCopies(stores)-len(o.damagedPeers()))
+	return max(0, d.count.fewestCopies(stores)-len(d.damagedPeers()))
 }
 
 // noMarginText is the warning that one more failure would lose the quorum.
 const noMarginText = "If one more peer fails, nothing can be changed."
 
 // votes counts the voters, and those of them that answer this peer or the leader.
-func (o draft) votes() (voters, online int) {
-	for _, p := range o.Peers {
+func (d draft) votes() (voters, online int) {
+	for _, p := range d.Peers {
 		if !p.Consensus.Voter {
 			continue
 		}
 		voters++
-		if p.Answers() || slices.Contains(p.ReachedBy, o.Leader) {
+		if p.Answers() || slices.Contains(p.ReachedBy, d.Leader) {
 			online++
 		}
 	}
 	return voters, online
 }
 
-// margin returns how many more peers may fail without an outage. o.count must not be nil.
-func (o draft) margin() *api.Margin {
+// margin returns how many more peers may fail without an outage. d.count must not be nil.
+func (d draft) margin() *api.Margin {
 	var m api.Margin
-	if voters, online := o.votes(); o.Leader != "" {
+	if voters, online := d.votes(); d.Leader != "" {
 		m.Voters = max(0, online-(voters/2+1))
 	}
-	m.Content = max(0, o.intactCopies()-1)
+	m.Content = max(0, d.intactCopies()-1)
 	// The count leaves out pins without a proven copy. A scanning peer may have their only one.
-	for _, p := range o.Peers {
-		if p.Pins.Scanning && o.Copies != nil && o.Copies.Incomplete > 0 {
+	for _, p := range d.Peers {
+		if p.Pins.Scanning && d.Copies != nil && d.Copies.Incomplete > 0 {
 			m.Content = 0
 		}
 	}
-	if human.EssentialPeers(o.Overview) == "" {
+	if human.EssentialPeers(d.Overview) == "" {
 		m.Peers = min(m.Voters, m.Content)
 	}
 	return &m
 }
 
 // nextFailureText returns the sentence that describes the effect of another failure.
-func (o draft) nextFailureText() string {
-	voters, online := o.votes()
+func (d draft) nextFailureText() string {
+	voters, online := d.votes()
 	needed := voters/2 + 1
 	switch margin := online - needed; {
-	case o.Leader == "" && online < needed && voters < len(o.Peers):
+	case d.Leader == "" && online < needed && voters < len(d.Peers):
 		return fmt.Sprintf("Nothing can be changed until %d of %d voters answer (now: %d).", needed,
 			voters, online)
-	case o.Leader == "" && online < needed:
+	case d.Leader == "" && online < needed:
 		return fmt.Sprintf("Nothing can be changed until %d of %d peers answer (now: %d).", needed,
 			voters, online)
-	case o.Leader == "":
+	case d.Leader == "":
 		return "The peers are electing a leader. Until then, nothing can be changed."
-	case human.IsLoneVolunteer(o.Overview):
+	case human.IsLoneVolunteer(d.Overview):
 		return "This peer mirrors an archive as a volunteer."
-	case len(o.Peers) == 1:
+	case len(d.Peers) == 1:
 		return "This is the only peer. If it fails, nothing can be read."
-	case margin <= 0 && o.singleCopyPins() > 0:
-		return noMarginText + " " + pinsHave(o.singleCopyPins()) + " only one reachable copy."
+	case margin <= 0 && d.singleCopyPins() > 0:
+		return noMarginText + " " + pinsHave(d.singleCopyPins()) + " only one reachable copy."
 	case margin <= 0:
 		return noMarginText
-	case human.EssentialPeers(o.Overview) != "":
-		return "If " + human.EssentialPeers(o.Overview) + " fails, nothing can be changed."
-	case o.singleCopyPins() > 0:
-		return pinsHave(o.singleCopyPins()) + " only one reachable copy."
-	case o.MayLose == nil:
+	case human.EssentialPeers(d.Overview) != "":
+		return "If " + human.EssentialPeers(d.Overview) + " fails, nothing can be changed."
+	case d.singleCopyPins() > 0:
+		return pinsHave(d.singleCopyPins()) + " only one reachable copy."
+	case d.MayLose == nil:
 		return "How many peers can fail is unknown until the copies are counted."
-	case o.MayLose.Peers == 0:
+	case d.MayLose.Peers == 0:
 		return "No other peer may fail until the missing copies are back."
 	}
-	spare := human.SpareHolders(o.Overview, max(1, o.copies.Min, o.ownMinimum))
-	switch peers := min(o.MayLose.Peers, spare); {
+	spare := human.SpareHolders(d.Overview, max(1, d.copies.Min, d.ownMinimum))
+	switch peers := min(d.MayLose.Peers, spare); {
 	case peers < 0:
 		return "Adds can fail until more peers answer."
 	case peers == 0:
@@ -166,11 +166,11 @@ func (o draft) nextFailureText() string {
 }
 
 // singleCopyPins returns the number of pins with only one reachable copy, or 0 if it is unknown.
-func (o draft) singleCopyPins() int {
-	if o.Copies == nil {
+func (d draft) singleCopyPins() int {
+	if d.Copies == nil {
 		return 0
 	}
-	return o.Copies.Single
+	return d.Copies.Single
 }
 
 func pinsHave(pins int) string {

@@ -17,10 +17,10 @@ func cluster(peers, down int, pins uint64, copies *api.Copies) draft {
 
 // unfinished is cluster before the fields are derived.
 func unfinished(peers, down int, pins uint64, copies *api.Copies) draft {
-	o := draft{Overview: api.Overview{Pins: pins}}
+	d := draft{Overview: api.Overview{Pins: pins}}
 	if copies != nil {
-		o.count = newCount()
-		o.count.Copies = *copies
+		d.count = newCount()
+		d.count.Copies = *copies
 	}
 	for i := range peers {
 		p := api.PeerOverview{Seen: time.Now(), Vitals: api.Vitals{Name: "peer" + string(rune('1'+i)),
@@ -32,9 +32,9 @@ func unfinished(peers, down int, pins uint64, copies *api.Copies) draft {
 		if peers-down <= peers/2 {
 			p.Consensus.Leader = ""
 		}
-		o.Peers = append(o.Peers, p)
+		d.Peers = append(d.Peers, p)
 	}
-	return o
+	return d
 }
 
 // withDamage is cluster with damaged blocks on the first peer.

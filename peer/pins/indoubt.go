@@ -46,53 +46,53 @@ type inDoubtPin struct {
 // recheckLocalPin makes the reconciler compare a local pin with the pinset after a commit has
 // returned err. If the commit's outcome is unknown, recheckLocalPin protects the blocks until it is
 // known. The caller's own hold on the blocks must last until recheckLocalPin returns.
-func (q *inDoubtPins) recheckLocalPin(pin clusterapi.Pin, err error) {
+func (p *inDoubtPins) recheckLocalPin(pin clusterapi.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
-		q.add(inDoubtPin{pin, time.Now(), q.node.Hold(pin.Cid.Cid)})
+		p.add(inDoubtPin{pin, time.Now(), p.node.Hold(pin.Cid.Cid)})
 	}
-	q.reconciler.Hint(pin.Cid.Cid)
+	p.reconciler.Hint(pin.Cid.Cid)
 }
 
 // serve resolves in-doubt pins until ctx ends. After inDoubtTimeout, the current pinset
 // shows whether a pin was committed.
-func (q *inDoubtPins) serve(ctx context.Context) error {
+func (p *inDoubtPins) serve(ctx context.Context) error {
 	for syncs.Tick(ctx, resolveInterval) {
-		q.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
+		p.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
 	}
 	return nil
 }
 
 // resolveOlder resolves the pins that have been in doubt since before the given time. A pin that
 // cannot be resolved is queued again.
-func (q *inDoubtPins) resolveOlder(ctx context.Context, before time.Time) {
-	due := q.due(before)
+func (p *inDoubtPins) resolveOlder(ctx context.Context, before time.Time) {
+	due := p.due(before)
 	if len(due) == 0 {
 		return
 	}
-	pins, err := q.state.Pins(ctx) // on an error, such as no leader, the pins stay in doubt
+	pins, err := p.state.Pins(ctx) // on an error, such as no leader, the pins stay in doubt
 	for _, d := range due {
-		if err != nil || !q.releaseIfResolved(ctx, pins, d) {
+		if err != nil || !p.releaseIfResolved(ctx, pins, d) {
 			d.since = time.Now() // the pin is checked again after another inDoubtTimeout
-			q.add(d)
+			p.add(d)
 		}
 	}
 }
 
 // releaseIfResolved releases the blocks of an in-doubt pin if the pin does not exist, or its
 // holders have them. It reports whether it did.
-func (q *inDoubtPins) releaseIfResolved(ctx context.Context, pins consensus.PinReader,
+func (p *inDoubtPins) releaseIfResolved(ctx context.Context, pins consensus.PinReader,
 	d inDoubtPin) bool {
 	found, err := pins.Get(ctx, d.pin.Cid)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
 	case err != nil:
 		return false
-	case !q.reconciler.Wants(found):
-		if !q.holdings.Confirmed(ctx, found, q.state.Applied()) {
+	case !p.reconciler.Wants(found):
+		if !p.holdings.Confirmed(ctx, found, p.state.Applied()) {
 			return false
 		}
 	default:
-		if held, err := q.node.Has(ctx, found); err != nil || !held {
+		if held, err := p.node.Has(ctx, found); err != nil || !held {
 			return false
 		}
 	}
@@ -101,20 +101,20 @@ func (q *inDoubtPins) releaseIfResolved(ctx context.Context, pins consensus.PinR
 }
 
 // due removes and returns the pins that were in doubt before a time.
-func (q *inDoubtPins) due(before time.Time) []inDoubtPin {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+func (p *inDoubtPins) due(before time.Time) []inDoubtPin {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	n := 0
-	for n < len(q.open) && q.open[n].since.Before(before) {
+	for n < len(p.open) && p.open[n].since.Before(before) {
 		n++
 	}
-	due := q.open[:n:n]
-	q.open = q.open[n:]
+	due := p.open[:n:n]
+	p.open = p.open[n:]
 	return due
 }
 
-func (q *inDoubtPins) add(more inDoubtPin) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.open = append(q.open, more)
+func (p *inDoubtPins) add(more inDoubtPin) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.open = append(p.open, more)
 }

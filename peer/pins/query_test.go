@@ -18,9 +18,9 @@ import (
 // listed is a real pinset as a source.
 type listed struct{ consensus.PinReader }
 
-func (p listed) ScanPins(ctx context.Context, q pinset.Query,
+func (l listed) ScanPins(ctx context.Context, q pinset.Query,
 	f func(clusterapi.Pin) error) (string, error) {
-	return p.Scan(ctx, q, f)
+	return l.Scan(ctx, q, f)
 }
 
 // The pages of a query have each match once, whatever ends a page.

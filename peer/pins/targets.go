@@ -21,8 +21,8 @@ type target struct {
 }
 
 // share returns the part of the reserved space that belongs to a pin of this size.
-func (s target) share(bytes uint64) uint64 {
-	return uint64(float64(bytes) * float64(s.load) / float64(max(1, s.bytes)))
+func (t target) share(bytes uint64) uint64 {
+	return uint64(float64(bytes) * float64(t.load) / float64(max(1, t.bytes)))
 }
 
 // chooseTargets returns a target for each saved holder that no longer stores pins.

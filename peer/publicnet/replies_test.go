@@ -21,8 +21,8 @@ type sameTarget struct {
 	to path.Path
 }
 
-func (n sameTarget) Target(context.Context, ipns.Name) (path.Path, uint64, error) {
-	return n.to, 1, nil
+func (t sameTarget) Target(context.Context, ipns.Name) (path.Path, uint64, error) {
+	return t.to, 1, nil
 }
 
 // No reply of a DHT server crashes the node or passes a check, and announcements work afterwards.

@@ -132,49 +132,49 @@ func (s *Service) hasPublicBootstrapper() bool {
 	})
 }
 
-func (w *sweep) hasOutsider() bool {
-	return slices.ContainsFunc(w.dht.RoutingTable().ListPeers(), w.isOutsider)
+func (s *sweep) hasOutsider() bool {
+	return slices.ContainsFunc(s.dht.RoutingTable().ListPeers(), s.isOutsider)
 }
 
 func (s *Service) isOutsider(id peer.ID) bool { return !ipfs.IsMember(s.o.Node, id) }
 
 // run sends sorted records, and returns the ones that no outside node has accepted.
-func (w *sweep) run(ctx context.Context, records []record) []record {
-	w.start(ctx, records)
-	w.running.Wait()
-	slices.SortFunc(w.failed, byPosition)
-	return w.failed
+func (s *sweep) run(ctx context.Context, records []record) []record {
+	s.start(ctx, records)
+	s.running.Wait()
+	slices.SortFunc(s.failed, byPosition)
+	return s.failed
 }
 
 // start looks up the middle record, sends its neighbours too, and starts on both remainders.
-func (w *sweep) start(ctx context.Context, records []record) {
+func (s *sweep) start(ctx context.Context, records []record) {
 	if len(records) == 0 {
 		return
 	}
-	w.running.Go(func() {
-		w.slots <- struct{}{}
-		defer func() { <-w.slots }()
+	s.running.Go(func() {
+		s.slots <- struct{}{}
+		defer func() { <-s.slots }()
 		limited, cancel := context.WithTimeout(ctx, sendTimeout)
 		defer cancel()
 		middle := len(records) / 2
-		nodes, err := w.dht.GetClosestPeers(limited, string(records[middle].block.Hash()))
-		if err != nil || !slices.ContainsFunc(nodes, w.isOutsider) {
-			w.fail(records)
+		nodes, err := s.dht.GetClosestPeers(limited, string(records[middle].block.Hash()))
+		if err != nil || !slices.ContainsFunc(nodes, s.isOutsider) {
+			s.fail(records)
 			return
 		}
 		from, to := neighbours(records, middle, nodes)
-		w.start(ctx, records[:from])
-		w.start(ctx, records[to:])
-		if !w.send(limited, nodes, records[from:to]) {
-			w.fail(records[from:to])
+		s.start(ctx, records[:from])
+		s.start(ctx, records[to:])
+		if !s.send(limited, nodes, records[from:to]) {
+			s.fail(records[from:to])
 		}
 	})
 }
 
-func (w *sweep) fail(records []record) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.failed = append(w.failed, records...)
+func (s *sweep) fail(records []record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failed = append(s.failed, records...)
 }
 
 // neighbours returns the range of records around one that the result of its lookup serves too. They
@@ -200,24 +200,24 @@ func neighbours(records []record, middle int, nodes []peer.ID) (from, to int) {
 }
 
 // send sends records to some nodes, and reports whether an outside node has accepted them.
-func (w *sweep) send(ctx context.Context, nodes []peer.ID, records []record) bool {
+func (s *sweep) send(ctx context.Context, nodes []peer.ID, records []record) bool {
 	var messages bytes.Buffer
 	blocks := make([]cid.Cid, len(records))
 	for i, r := range records {
 		blocks[i] = r.block
 		m := dhtpb.NewMessage(dhtpb.Message_ADD_PROVIDER, r.block.Hash(), 0)
-		if m.ProviderPeers = w.brief; i == 0 {
-			m.ProviderPeers = w.full
+		if m.ProviderPeers = s.brief; i == 0 {
+			m.ProviderPeers = s.full
 		}
 		if _, err := protodelim.MarshalTo(&messages, m); err != nil {
 			return false
 		}
 	}
 	noted := sync.OnceFunc(func() { // if this fails, a review repeats the announcement
-		_ = ipfs.NoteAnnounced(ctx, w.o.Node, blocks)
+		_ = ipfs.NoteAnnounced(ctx, s.o.Node, blocks)
 	})
 	return slices.Contains(syncs.Parallel(nodes, func(id peer.ID) bool {
-		accepted := w.write(ctx, id, messages.Bytes()) == nil && w.isOutsider(id)
+		accepted := s.write(ctx, id, messages.Bytes()) == nil && s.isOutsider(id)
 		if accepted {
 			noted()
 		}
@@ -227,8 +227,8 @@ func (w *sweep) send(ctx context.Context, nodes []peer.ID, records []record) boo
 
 // write sends messages on a new stream. The protocol has no reply to them, but a node closes the
 // stream once it has handled them all, and resets it after a failure.
-func (w *sweep) write(ctx context.Context, to peer.ID, messages []byte) error {
-	stream, err := w.dht.Host().NewStream(ctx, to, w.protocol)
+func (s *sweep) write(ctx context.Context, to peer.ID, messages []byte) error {
+	stream, err := s.dht.Host().NewStream(ctx, to, s.protocol)
 	if err != nil {
 		return err
 	}

@@ -33,9 +33,9 @@ func NamedPeer(r *http.Request) string { return r.Header.Get(Header) }
 
 // NewRouter returns a Router that forwards requests over the transport of peers.
 func NewRouter(peers link.Members, local, cluster http.Handler, logger *slog.Logger) *Router {
-	a := &Router{Members: peers, Cluster: withReport(peers.ID(), cluster),
+	rt := &Router{Members: peers, Cluster: withReport(peers.ID(), cluster),
 		Local: withReport(peers.ID(), local)}
-	a.forward = &httputil.ReverseProxy{
+	rt.forward = &httputil.ReverseProxy{
 		Transport:     peers.Transport(),
 		FlushInterval: -1, // immediately
 		Rewrite: func(r *httputil.ProxyRequest) {
@@ -58,38 +58,38 @@ func NewRouter(peers link.Members, local, cluster http.Handler, logger *slog.Log
 		},
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 	}
-	return a
+	return rt
 }
 
 // ServeHTTP implements http.Handler.
-func (a *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if id, ok := a.Resolve(w, r); ok {
-		a.ServeOn(id, w, r)
+func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if id, ok := rt.Resolve(w, r); ok {
+		rt.ServeOn(id, w, r)
 	}
 }
 
 // ServeOn serves a request on the member with the ID, or for the whole cluster if the ID is empty.
-func (a *Router) ServeOn(id peer.ID, w http.ResponseWriter, r *http.Request) {
+func (rt *Router) ServeOn(id peer.ID, w http.ResponseWriter, r *http.Request) {
 	switch id {
 	case "":
-		a.Cluster.ServeHTTP(w, r)
-	case a.Members.ID():
-		a.Local.ServeHTTP(w, r)
+		rt.Cluster.ServeHTTP(w, r)
+	case rt.Members.ID():
+		rt.Local.ServeHTTP(w, r)
 	default:
-		a.Send(id, w, r)
+		rt.Send(id, w, r)
 	}
 }
 
 // Resolve returns the member that a request names, or "" if it names none. If the name leads to no
 // member, Resolve sends the error and returns false.
-func (a *Router) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bool) {
+func (rt *Router) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bool) {
 	name := NamedPeer(r)
 	if name == "" {
 		return "", true
 	}
-	id, err := Find(r.Context(), a.Members, name)
+	id, err := Find(r.Context(), rt.Members, name)
 	if err != nil {
-		w.Header().Set(Header, a.Members.ID().String())
+		w.Header().Set(Header, rt.Members.ID().String())
 		status := fault.Status(err)
 		if status != http.StatusBadRequest {
 			status = http.StatusServiceUnavailable
@@ -100,17 +100,17 @@ func (a *Router) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bool)
 }
 
 // Send forwards the request to a peer and streams its response back.
-func (a *Router) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
-	a.send(route{id, id}, w, r)
+func (rt *Router) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
+	rt.send(route{id, id}, w, r)
 }
 
-func (a *Router) send(on route, w http.ResponseWriter, r *http.Request) {
+func (rt *Router) send(on route, w http.ResponseWriter, r *http.Request) {
 	// A command may respond before it has read all of its input. HTTP/2 always allows that.
 	_ = http.NewResponseController(w).EnableFullDuplex()
 	r = r.Clone(r.Context())
 	r.URL.Host = on.via.String()
 	r.Header.Set(Header, on.to.String())
-	a.forward.ServeHTTP(w, r)
+	rt.forward.ServeHTTP(w, r)
 }
 
 // Find returns the member with the given ID or name.

@@ -27,7 +27,7 @@ import (
 )
 
 // add stores uploaded files on this peer and pins them. Other holders fetch them from here.
-func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	body := &trackedBody{ReadCloser: r.Body}
 	if r.Body != http.NoBody {
 		r.Body = body
@@ -36,7 +36,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return fault.With(http.StatusBadRequest, err)
 	}
-	u, err := newUpload(r.Context(), a.Cluster, r.URL.Query())
+	u, err := newUpload(r.Context(), h.Cluster, r.URL.Query())
 	if err != nil {
 		return err
 	}
@@ -45,8 +45,8 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	store := func(ctx context.Context, emit func(api.Added) error) error {
-		if u.params.NoPin && a.Announcements != nil {
-			ctx = a.Announcements.Unpinned(ctx)
+		if u.params.NoPin && h.Announcements != nil {
+			ctx = h.Announcements.Unpinned(ctx)
 		}
 		return body.classify(u.store(ctx, reader, emit))
 	}
@@ -56,7 +56,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 		setAddHeaders(w, u.params)
 		relay := upload.NewRelay(w)
 		defer relay.Close()
-		return Stream(a.Logger, relay, r, store)
+		return Stream(h.Logger, relay, r, store)
 	}
 	// The response is held back until the upload completes, so an error can still set the status.
 	// Some proxies stop forwarding a request when its response begins.

@@ -22,8 +22,8 @@ type Backups interface {
 }
 
 // backup streams the pinset and the shared values.
-func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
-	write, err := a.Backups.Backup(r.Context())
+func (h *handlers) backup(w http.ResponseWriter, r *http.Request) error {
+	write, err := h.Backups.Backup(r.Context())
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err := write(w); err != nil { // without its last line, the file is known to be incomplete
 		w.Header().Set(fault.StreamError, err.Error())
-		a.Logger.Warn("backup failed", "error", err)
+		h.Logger.Warn("backup failed", "error", err)
 	}
 	return nil
 }

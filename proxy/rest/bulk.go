@@ -82,8 +82,8 @@ func MayPause(r *http.Request) bool {
 // change is committed, and keeps reading. A failed line changes nothing and does not end the
 // request. Behind a proxy it reads the whole request first, because some proxies stop forwarding a
 // request when its response begins.
-func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
-	if _, err := a.Cluster.Members(r.Context()); err != nil { // outside a cluster all lines fail
+func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
+	if _, err := h.Cluster.Members(r.Context()); err != nil { // outside a cluster all lines fail
 		return err
 	}
 	body := io.Reader(r.Body)
@@ -103,7 +103,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	lines := newLineWriter(w)
-	batches := start(ctx, bulkInFlight-1, a.runBatches(body)) // the loop below holds one more
+	batches := start(ctx, bulkInFlight-1, h.runBatches(body)) // the loop below holds one more
 	for b := range batches.items {
 		<-b.done
 		for i, result := range b.results {
@@ -125,7 +125,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 
 // runBatches emits the batches of a body, and runs each as soon as it is emitted. Batches with a
 // common CID run one after the other. The producer ends with the body or the connection.
-func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
+func (h *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 	return func(ctx context.Context, emit func(*bulkBatch) error) error {
 		var recent []*bulkBatch // older batches are done, because emit limits the running ones
 		readBulk(body, func(b *bulkBatch) bool {
@@ -137,7 +137,7 @@ func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 			if emit(b) != nil {
 				return false
 			}
-			go b.run(ctx, a.Cluster)
+			go b.run(ctx, h.Cluster)
 			recent = append(recent[max(0, len(recent)-bulkInFlight):], b)
 			return true
 		})

@@ -83,16 +83,16 @@ type LeaderSelector interface {
 	Release(ctx context.Context) error
 }
 
-func (a *handlers) chooseLeader(r *http.Request) error {
+func (h *handlers) chooseLeader(r *http.Request) error {
 	id, err := peerInPath(r)
 	if err != nil {
 		return err
 	}
-	return a.LeaderSelector.Choose(r.Context(), id)
+	return h.LeaderSelector.Choose(r.Context(), id)
 }
 
-func (a *handlers) releaseLeader(r *http.Request) error {
-	return a.LeaderSelector.Release(r.Context())
+func (h *handlers) releaseLeader(r *http.Request) error {
+	return h.LeaderSelector.Release(r.Context())
 }
 
 // Upgrader finishes the cluster's upgrade. peer.Peer implements it.
@@ -100,6 +100,6 @@ type Upgrader interface {
 	FinishUpgrade(ctx context.Context) (api.Upgrade, error)
 }
 
-func (a *handlers) finishUpgrade(r *http.Request) (any, error) {
-	return a.Upgrader.FinishUpgrade(r.Context())
+func (h *handlers) finishUpgrade(r *http.Request) (any, error) {
+	return h.Upgrader.FinishUpgrade(r.Context())
 }

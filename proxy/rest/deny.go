@@ -24,8 +24,8 @@ const denyBytes = 64 << 10
 
 // listDenials lists the rules. Only those who may make rules see the reasons, which may name
 // people.
-func (a *handlers) listDenials(r *http.Request) (any, error) {
-	rules, err := a.Denylist.List(r.Context())
+func (h *handlers) listDenials(r *http.Request) (any, error) {
+	rules, err := h.Denylist.List(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -38,22 +38,22 @@ func (a *handlers) listDenials(r *http.Request) (any, error) {
 	return shown, nil
 }
 
-func (a *handlers) addDenial(r *http.Request) (any, error) {
+func (h *handlers) addDenial(r *http.Request) (any, error) {
 	var body api.DenyRequest
 	if err := fault.ReadJSON(r, denyBytes, &body); err != nil {
 		return nil, fmt.Errorf("read the rule: %w", err)
 	}
-	return a.Denylist.Add(r.Context(), api.DenyRule{
+	return h.Denylist.Add(r.Context(), api.DenyRule{
 		Rule: body.Rule, Status: body.Status, Reason: body.Reason,
 		By: access.CallerOf(r.Context()).String(), At: time.Now().UTC().Truncate(time.Millisecond),
 	})
 }
 
-func (a *handlers) removeDenial(r *http.Request) error {
-	return a.Denylist.Remove(r.Context(), r.URL.Query().Get("rule"))
+func (h *handlers) removeDenial(r *http.Request) error {
+	return h.Denylist.Remove(r.Context(), r.URL.Query().Get("rule"))
 }
 
-func (a *handlers) denyRule(r *http.Request) (any, error) {
-	rule, err := a.Denylist.Canonical(r.Context(), r.URL.Query().Get("rule"))
+func (h *handlers) denyRule(r *http.Request) (any, error) {
+	rule, err := h.Denylist.Canonical(r.Context(), r.URL.Query().Get("rule"))
 	return api.DenyRequest{Rule: rule}, err
 }

@@ -30,7 +30,7 @@ type Events interface {
 // events streams server-sent events (HTML standard, section 9.2). They start after the parameter
 // since, or after the header Last-Event-ID, which browsers send when they reconnect. Either is an
 // event ID or a log index. The status is 410 if later events are no longer kept.
-func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	after, err := position(r)
 	if err != nil {
 		return err
@@ -41,9 +41,9 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(a.Stopping, cancel)()
+	defer context.AfterFunc(h.Stopping, cancel)()
 	texts := start(ctx, 0, func(ctx context.Context, emit func(string) error) error {
-		return a.follow(ctx, after, types, emit)
+		return h.follow(ctx, after, types, emit)
 	})
 	begun := sendEvents(w, texts.items, cancel)
 	switch err := texts.err; {
@@ -97,9 +97,9 @@ func eventTypes(r *http.Request) (types []string, err error) {
 }
 
 // follow encodes the events of the selected types, and emits them.
-func (a *handlers) follow(ctx context.Context, after *pinset.Position, types []string,
+func (h *handlers) follow(ctx context.Context, after *pinset.Position, types []string,
 	emit func(string) error) error {
-	return a.Events.FollowEvents(ctx, after, func(e api.Event) error {
+	return h.Events.FollowEvents(ctx, after, func(e api.Event) error {
 		if e.Type != api.EventStart && types != nil && !slices.Contains(types, e.Type) {
 			return nil
 		}
@@ -153,7 +153,7 @@ type Audit interface {
 }
 
 // audit writes the selected entries as lines of JSON, oldest first.
-func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 	noPins, err := boolParam(r, "no-pins")
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q := api.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins, Limit: limit}
-	entries, err := a.Audit.Entries(r.Context(), q)
+	entries, err := h.Audit.Entries(r.Context(), q)
 	if err != nil {
 		return err
 	}

@@ -21,24 +21,24 @@ import (
 // maxBody is the limit of a JSON body, in bytes.
 const maxBody = 1 << 20
 
-func (a *handlers) id(r *http.Request) (any, error) {
-	return a.Cluster.ID(r.Context()), nil
+func (h *handlers) id(r *http.Request) (any, error) {
+	return h.Cluster.ID(r.Context()), nil
 }
 
-func (a *handlers) version(*http.Request) (any, error) {
-	return clusterapi.Version{Version: a.Cluster.Version()}, nil
+func (h *handlers) version(*http.Request) (any, error) {
+	return clusterapi.Version{Version: h.Cluster.Version()}, nil
 }
 
 // health reports to load balancers whether this peer is ready. It does not log, because they poll
 // it. Some balancers require a 204 and send no Accept header, so only other clients get a body with
 // the caution.
-func (a *handlers) health(w http.ResponseWriter, r *http.Request) error {
-	if err := a.Ready(); err != nil {
+func (h *handlers) health(w http.ResponseWriter, r *http.Request) error {
+	if err := h.Ready(); err != nil {
 		fault.WriteREST(w, http.StatusServiceUnavailable, err)
 		return nil
 	}
 	if r.Header.Get("Accept") != "" {
-		if caution := a.Caution(r.Context()); caution != "" {
+		if caution := h.Caution(r.Context()); caution != "" {
 			fault.WriteJSON(w, http.StatusOK, api.Health{Caution: caution})
 			return nil
 		}
@@ -48,7 +48,7 @@ func (a *handlers) health(w http.ResponseWriter, r *http.Request) error {
 
 // selectPeer lets a request select the peer for the routes about one peer. The other routes refuse
 // the parameter.
-func (a *handlers) selectPeer(path string, here fault.Handler) fault.Handler {
+func (h *handlers) selectPeer(path string, here fault.Handler) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if path != member.VerifyPath && path != member.ConsensusPath {
 			if err := member.RefuseParameter(r); err != nil {
@@ -60,7 +60,7 @@ func (a *handlers) selectPeer(path string, here fault.Handler) fault.Handler {
 		if err != nil {
 			return err
 		}
-		return OnNamedPeer(a.Peers, a.Logger, here)(w, r)
+		return OnNamedPeer(h.Peers, h.Logger, here)(w, r)
 	}
 }
 
@@ -96,16 +96,16 @@ func LinesOn(members link.Members, logger *slog.Logger, holder string,
 	}
 }
 
-func (a *handlers) consensus(r *http.Request) (any, error) {
-	s := a.Consensus()
-	spare, err := a.IsSpare(r.Context())
+func (h *handlers) consensus(r *http.Request) (any, error) {
+	s := h.Consensus()
+	spare, err := h.IsSpare(r.Context())
 	if err != nil {
 		return nil, err
 	}
 	status := api.Consensus{
 		ID: s.ID.String(), State: s.State, Voter: s.Voter, Term: s.Term, Applied: s.Applied,
 		LastIndex: s.LastIndex, LastContactMs: s.LastContact.Milliseconds(), Leader: s.Leader.String(),
-		Caution: a.Caution(r.Context()), Waiting: make(map[string]string), Spare: spare,
+		Caution: h.Caution(r.Context()), Waiting: make(map[string]string), Spare: spare,
 	}
 	for id, why := range s.Waiting {
 		status.Waiting[id.String()] = why
@@ -113,27 +113,27 @@ func (a *handlers) consensus(r *http.Request) (any, error) {
 	return status, nil
 }
 
-func (a *handlers) alerts(*http.Request) (any, error) {
-	return a.Cluster.Alerts(), nil
+func (h *handlers) alerts(*http.Request) (any, error) {
+	return h.Cluster.Alerts(), nil
 }
 
-func (a *handlers) bandwidth(*http.Request) (any, error) {
-	return a.Cluster.BandwidthByProtocol(), nil
+func (h *handlers) bandwidth(*http.Request) (any, error) {
+	return h.Cluster.BandwidthByProtocol(), nil
 }
 
-func (a *handlers) metrics(r *http.Request) (any, error) {
-	return a.Cluster.LatestMetrics(r.Context(), r.PathValue("name")), nil
+func (h *handlers) metrics(r *http.Request) (any, error) {
+	return h.Cluster.LatestMetrics(r.Context(), r.PathValue("name")), nil
 }
 
-func (a *handlers) metricNames(r *http.Request) (any, error) {
-	return a.Cluster.MetricNames(r.Context()), nil
+func (h *handlers) metricNames(r *http.Request) (any, error) {
+	return h.Cluster.MetricNames(r.Context()), nil
 }
 
-func (a *handlers) peers(w http.ResponseWriter, r *http.Request) error {
-	return Stream(a.Logger, w, r, a.Cluster.Peers)
+func (h *handlers) peers(w http.ResponseWriter, r *http.Request) error {
+	return Stream(h.Logger, w, r, h.Cluster.Peers)
 }
 
-func (a *handlers) peerAdd(r *http.Request) (any, error) {
+func (h *handlers) peerAdd(r *http.Request) (any, error) {
 	var body api.PeerRequest
 	if err := fault.ReadJSON(r, maxBody, &body); err != nil {
 		return nil, fmt.Errorf("error decoding request body: %w", err)
@@ -142,7 +142,7 @@ func (a *handlers) peerAdd(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, badRequest("error decoding peer_id: %w", err)
 	}
-	return a.Cluster.PeerAdd(r.Context(), pid)
+	return h.Cluster.PeerAdd(r.Context(), pid)
 }
 
 func peerInPath(r *http.Request) (peer.ID, error) {
@@ -153,7 +153,7 @@ func peerInPath(r *http.Request) (peer.ID, error) {
 	return id, nil
 }
 
-func (a *handlers) peerRemove(r *http.Request) error {
+func (h *handlers) peerRemove(r *http.Request) error {
 	pid, err := peerInPath(r)
 	if err != nil {
 		return err
@@ -162,30 +162,30 @@ func (a *handlers) peerRemove(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return a.Cluster.PeerRemove(r.Context(), pid, force)
+	return h.Cluster.PeerRemove(r.Context(), pid, force)
 }
 
-func (a *handlers) repoGC(r *http.Request, local bool) (any, error) {
+func (h *handlers) repoGC(r *http.Request, local bool) (any, error) {
 	if !local {
-		return a.Cluster.RepoGC(r.Context())
+		return h.Cluster.RepoGC(r.Context())
 	}
-	one, err := a.Cluster.RepoGCLocal(r.Context())
+	one, err := h.Cluster.RepoGCLocal(r.Context())
 	if err != nil {
 		return nil, err
 	}
 	return clusterapi.GlobalRepoGC{PeerMap: map[string]clusterapi.RepoGC{one.Peer.String(): one}}, nil
 }
 
-func (a *handlers) overview(r *http.Request) (any, error) {
-	return a.Overview.Overview(r.Context())
+func (h *handlers) overview(r *http.Request) (any, error) {
+	return h.Overview.Overview(r.Context())
 }
 
-func (a *handlers) graph(r *http.Request) (any, error) {
-	links, err := a.Links.Collect(r.Context())
+func (h *handlers) graph(r *http.Request) (any, error) {
+	links, err := h.Links.Collect(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	return overview.Graph(a.Peers.ID(), links), nil
+	return overview.Graph(h.Peers.ID(), links), nil
 }
 
 const (
@@ -193,7 +193,7 @@ const (
 	secretBody  = 64 << 10 // limit of the body
 )
 
-func (a *handlers) rotateSecret(r *http.Request) (any, error) {
+func (h *handlers) rotateSecret(r *http.Request) (any, error) {
 	var body api.NewSecret
 	if err := fault.ReadJSON(r, secretBody, &body); err != nil {
 		return nil, fmt.Errorf("read the new secret: %w", err)
@@ -209,19 +209,19 @@ func (a *handlers) rotateSecret(r *http.Request) (any, error) {
 	if len(body.Late) > 0 {
 		return nil, badRequest("late: only the answer has this field")
 	}
-	made, late, err := a.Cluster.RotateSecret(r.Context(), wanted)
+	made, late, err := h.Cluster.RotateSecret(r.Context(), wanted)
 	if err != nil {
 		return nil, err
 	}
 	return api.NewSecret{Secret: hex.EncodeToString(made), Late: late}, nil
 }
 
-func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) verify(w http.ResponseWriter, r *http.Request) error {
 	repair, err := boolParam(r, "repair")
 	if err != nil {
 		return err
 	}
-	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(api.BlockCheck) error) error {
-		return a.Verify(ctx, repair, func(c api.BlockCheck) { _ = emit(c) }) // fails after ctx ends
+	return Stream(h.Logger, w, r, func(ctx context.Context, emit func(api.BlockCheck) error) error {
+		return h.Verify(ctx, repair, func(c api.BlockCheck) { _ = emit(c) }) // fails after ctx ends
 	})
 }

@@ -16,35 +16,35 @@ import (
 )
 
 // pin returns when the pin is committed. Its holders fetch the content afterwards.
-func (a *handlers) pin(r *http.Request, c clusterapi.Cid) (any, error) {
-	o, err := ParsePinOptions(r.URL.Query(), a.Cluster.Now())
+func (h *handlers) pin(r *http.Request, c clusterapi.Cid) (any, error) {
+	o, err := ParsePinOptions(r.URL.Query(), h.Cluster.Now())
 	if err != nil {
 		return nil, err
 	}
-	return a.Cluster.Pin(r.Context(), c, o)
+	return h.Cluster.Pin(r.Context(), c, o)
 }
 
-func (a *handlers) pinPath(r *http.Request, p string) (any, error) {
-	o, err := ParsePinOptions(r.URL.Query(), a.Cluster.Now())
+func (h *handlers) pinPath(r *http.Request, p string) (any, error) {
+	o, err := ParsePinOptions(r.URL.Query(), h.Cluster.Now())
 	if err != nil {
 		return nil, err
 	}
-	return a.Cluster.PinPath(r.Context(), pins.Write{}, p, o)
+	return h.Cluster.PinPath(r.Context(), pins.Write{}, p, o)
 }
 
-func (a *handlers) unpin(r *http.Request, c clusterapi.Cid) (any, error) {
-	return a.Cluster.Unpin(r.Context(), c)
+func (h *handlers) unpin(r *http.Request, c clusterapi.Cid) (any, error) {
+	return h.Cluster.Unpin(r.Context(), c)
 }
 
-func (a *handlers) unpinOwn(r *http.Request, c clusterapi.Cid) (any, error) {
-	return a.Cluster.UnpinOwn(r.Context(), c)
+func (h *handlers) unpinOwn(r *http.Request, c clusterapi.Cid) (any, error) {
+	return h.Cluster.UnpinOwn(r.Context(), c)
 }
 
-func (a *handlers) unpinPath(r *http.Request, p string) (any, error) {
-	return a.Cluster.UnpinPath(r.Context(), p)
+func (h *handlers) unpinPath(r *http.Request, p string) (any, error) {
+	return h.Cluster.UnpinPath(r.Context(), p)
 }
 
-func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	filter, err := pinTypes(r.URL.Query().Get("filter"))
 	if err != nil {
 		return err
@@ -55,22 +55,22 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	}
 	q.Keep = func(pin clusterapi.Pin) bool { return pin.Type&filter != 0 }
 	if !all {
-		return writeSelected(a, w, r, q, pins.Unchanged)
+		return writeSelected(h, w, r, q, pins.Unchanged)
 	}
 	// A single scan returns a consistent snapshot of the pinset.
-	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(clusterapi.Pin) error) error {
-		_, err := a.Cluster.ScanPins(ctx, pinset.Query{}, filtered(q.Keep, emit))
+	return Stream(h.Logger, w, r, func(ctx context.Context, emit func(clusterapi.Pin) error) error {
+		_, err := h.Cluster.ScanPins(ctx, pinset.Query{}, filtered(q.Keep, emit))
 		return err
 	})
 }
 
-func (a *handlers) allocation(r *http.Request, c clusterapi.Cid) (any, error) {
-	return a.Cluster.PinGet(r.Context(), c)
+func (h *handlers) allocation(r *http.Request, c clusterapi.Cid) (any, error) {
+	return h.Cluster.PinGet(r.Context(), c)
 }
 
 // claims lists the claims on a CID. Administrators see all, and others their own.
-func (a *handlers) claims(r *http.Request, c clusterapi.Cid) (any, error) {
-	found, err := a.Cluster.Claims(r.Context(), c)
+func (h *handlers) claims(r *http.Request, c clusterapi.Cid) (any, error) {
+	found, err := h.Cluster.Claims(r.Context(), c)
 	if err != nil {
 		return nil, err
 	}
@@ -93,13 +93,13 @@ type Announcements interface {
 }
 
 // announcements also covers the announced blocks that are no pins, such as the files inside one.
-func (a *handlers) announcements(r *http.Request, c clusterapi.Cid) (any, error) {
-	pin, absent := a.Cluster.PinGet(r.Context(), c)
+func (h *handlers) announcements(r *http.Request, c clusterapi.Cid) (any, error) {
+	pin, absent := h.Cluster.PinGet(r.Context(), c)
 	if absent == nil {
-		return a.Announcements.Announcements(r.Context(), pin.Cid)
+		return h.Announcements.Announcements(r.Context(), pin.Cid)
 	}
 	if fault.Status(absent) == http.StatusNotFound {
-		all, _ := a.Announcements.Announcements(r.Context(), c) // after an error there are none
+		all, _ := h.Announcements.Announcements(r.Context(), c) // after an error there are none
 		if slices.ContainsFunc(all, func(one *api.Announcement) bool { return !one.At.IsZero() }) {
 			return all, nil
 		}
@@ -107,8 +107,8 @@ func (a *handlers) announcements(r *http.Request, c clusterapi.Cid) (any, error)
 	return nil, absent
 }
 
-func (a *handlers) checkRetrievable(r *http.Request) (any, error) {
-	return a.Announcements.Check(r.Context(), r.URL.Query().Get("name"))
+func (h *handlers) checkRetrievable(r *http.Request) (any, error) {
+	return h.Announcements.Check(r.Context(), r.URL.Query().Get("name"))
 }
 
 const (
@@ -137,16 +137,16 @@ func parseSelection(r *http.Request) (q pins.Query, all bool, err error) {
 
 // writeSelected streams the results for the selected pins. A page is collected first, because the
 // cursor of the next one is a header.
-func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q pins.Query,
+func writeSelected[T any](h *handlers, w http.ResponseWriter, r *http.Request, q pins.Query,
 	convert func(context.Context, []clusterapi.Pin) ([]*T, error)) error {
 	if q.Limit == 0 {
-		return Stream(a.Logger, w, r, func(ctx context.Context, emit func(T) error) error {
-			_, err := pins.EachMatch(ctx, a.Cluster, q, convert, emit)
+		return Stream(h.Logger, w, r, func(ctx context.Context, emit func(T) error) error {
+			_, err := pins.EachMatch(ctx, h.Cluster, q, convert, emit)
 			return err
 		})
 	}
 	var page []T
-	span, err := pins.EachMatch(r.Context(), a.Cluster, q, convert, func(item T) error {
+	span, err := pins.EachMatch(r.Context(), h.Cluster, q, convert, func(item T) error {
 		page = append(page, item)
 		return nil
 	})
@@ -156,7 +156,7 @@ func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q
 	if span.Next != "" {
 		w.Header().Set(nextHeader, span.Next)
 	}
-	return Stream(a.Logger, w, r, func(_ context.Context, emit func(T) error) error {
+	return Stream(h.Logger, w, r, func(_ context.Context, emit func(T) error) error {
 		return emitAll(page, emit)
 	})
 }

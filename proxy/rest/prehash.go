@@ -63,13 +63,13 @@ func newPrehasher(p clusterapi.AddParams, prefix cid.Prefix) *prehasher {
 
 // readAhead reads and hashes the next leaves of a file. It returns their chunks, which are
 // valid until its next call, and the error that follows them, if any.
-func (f *prehasher) readAhead(file io.Reader) (chunks [][]byte, err error) {
-	f.leaves = nil
-	for i := 0; i < min(blockhash.Lanes, maxReadAhead/f.chunkBytes) && err == nil; i++ {
-		if i == len(f.buffers) {
-			f.buffers = append(f.buffers, slices.Concat(f.head, make([]byte, f.chunkBytes), f.tail))
+func (p *prehasher) readAhead(file io.Reader) (chunks [][]byte, err error) {
+	p.leaves = nil
+	for i := 0; i < min(blockhash.Lanes, maxReadAhead/p.chunkBytes) && err == nil; i++ {
+		if i == len(p.buffers) {
+			p.buffers = append(p.buffers, slices.Concat(p.head, make([]byte, p.chunkBytes), p.tail))
 		}
-		content, filled := f.buffers[i][len(f.head):][:f.chunkBytes], 0
+		content, filled := p.buffers[i][len(p.head):][:p.chunkBytes], 0
 		for filled < len(content) && err == nil { // io.ReadFull would change the error
 			var n int
 			n, err = file.Read(content[filled:])
@@ -77,10 +77,10 @@ func (f *prehasher) readAhead(file io.Reader) (chunks [][]byte, err error) {
 		}
 		chunks = append(chunks, content[:filled])
 		if filled == len(content) {
-			f.leaves = append(f.leaves, f.buffers[i])
+			p.leaves = append(p.leaves, p.buffers[i])
 		}
 	}
-	f.digests = blockhash.Sums(f.leaves)
+	p.digests = blockhash.Sums(p.leaves)
 	return chunks, err
 }
 
@@ -109,16 +109,16 @@ func (b prehashedBuilder) WithCodec(codec uint64) cid.Builder {
 }
 
 // wrap returns a node whose files are read through the prehasher.
-func (f *prehasher) wrap(node files.Node) files.Node {
-	if f.chunkBytes == 0 {
+func (p *prehasher) wrap(node files.Node) files.Node {
+	if p.chunkBytes == 0 {
 		return node
 	}
 	switch node := node.(type) {
 	case files.Directory:
-		return prehashedDirectory{node, f}
+		return prehashedDirectory{node, p}
 	case *files.Symlink: // the importer knows it by its type
 	case files.File:
-		return &prehashedFile{File: node, prehasher: f, direct: f.chunkBytes}
+		return &prehashedFile{File: node, prehasher: p, direct: p.chunkBytes}
 	}
 	return node
 }

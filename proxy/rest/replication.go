@@ -18,11 +18,11 @@ type Replicator interface {
 	SetDraining(ctx context.Context, id peer.ID, draining bool) error
 }
 
-func (a *handlers) replication(r *http.Request) (any, error) {
-	return a.Replicator.Replication(r.Context())
+func (h *handlers) replication(r *http.Request) (any, error) {
+	return h.Replicator.Replication(r.Context())
 }
 
-func (a *handlers) changeReplication(r *http.Request) (any, error) {
+func (h *handlers) changeReplication(r *http.Request) (any, error) {
 	var change api.ReplicationChange
 	if err := fault.ReadJSON(r, maxBody, &change); err != nil {
 		return nil, fmt.Errorf("error decoding request body: %w", err)
@@ -31,17 +31,17 @@ func (a *handlers) changeReplication(r *http.Request) (any, error) {
 		return nil, badRequest("the request changes nothing; set copies, balance, balance_rate or " +
 			"drain_rate")
 	}
-	if err := a.Replicator.ChangeReplication(r.Context(), change); err != nil {
+	if err := h.Replicator.ChangeReplication(r.Context(), change); err != nil {
 		return nil, err
 	}
-	return a.Replicator.Replication(r.Context())
+	return h.Replicator.Replication(r.Context())
 }
 
 // drain begins the drain of a member, or with DELETE ends it.
-func (a *handlers) drain(r *http.Request) error {
+func (h *handlers) drain(r *http.Request) error {
 	id, err := peerInPath(r)
 	if err != nil {
 		return err
 	}
-	return a.Replicator.SetDraining(r.Context(), id, r.Method != http.MethodDelete)
+	return h.Replicator.SetDraining(r.Context(), id, r.Method != http.MethodDelete)
 }

@@ -73,21 +73,21 @@ type Options struct {
 // status, an invalid option pins nothing, /health fails while the peer is cut off, and pages of
 // other sites may neither read nor write. The server enforces size limits and timeouts.
 func New(o Options) http.Handler {
-	a := &handlers{Options: o}
+	h := &handlers{Options: o}
 	router := mux.NewRouter()
-	for _, route := range append(a.routes(), o.Routes...) {
+	for _, route := range append(h.routes(), o.Routes...) {
 		if route.Handle != nil {
 			method, path, _ := strings.Cut(route.Pattern, " ")
-			handle := a.selectPeer(path, route.Handle)
+			handle := h.selectPeer(path, route.Handle)
 			router.MatcherFunc(matchPrefix(method, path)).Path(path).
-				Handler(withPathValues(withErrors(a.Logger, handle)))
+				Handler(withPathValues(withErrors(h.Logger, handle)))
 		}
 	}
-	router.NotFoundHandler = withErrors(a.Logger, unrouted(router))
+	router.NotFoundHandler = withErrors(h.Logger, unrouted(router))
 	return access.WithCORS(o.HTTPHeaders, cors.Options{
 		ExposedHeaders: []string{"Content-Type", "X-Stream-Output", "X-Chunked-Output",
 			"X-Content-Length"},
-	}, a.check(proxy.WithConsistency(withoutSlash(router))))
+	}, h.check(proxy.WithConsistency(withoutSlash(router))))
 }
 
 // matchPrefix matches requests with a route's method, and with its path up to the first parameter.
@@ -132,61 +132,61 @@ func Routes() []access.Route {
 
 // routes returns the table of routes. The first match wins, and {hash} also matches "recover" and
 // "rebalance".
-func (a *handlers) routes() []access.Route {
+func (h *handlers) routes() []access.Route {
 	const byPath = "/pins/{keyType:ipfs|ipns|ipld}/{path:.*}"
 	return []access.Route{
-		{Pattern: "GET /id", Handle: Returns(a.id)},
-		{Pattern: "GET /version", Handle: Returns(a.version)},
-		{Pattern: "GET /peers", Handle: a.peers},
-		{Pattern: "POST /peers", Handle: Returns(a.peerAdd)},
-		{Pattern: "DELETE /peers/{peer}", Handle: NoContent(a.peerRemove)},
-		{Pattern: "POST /peers/{peer}/drain", Handle: NoContent(a.drain)},
-		{Pattern: "DELETE /peers/{peer}/drain", Handle: NoContent(a.drain)},
-		{Pattern: "GET /replication", Handle: Returns(a.replication)},
-		{Pattern: "POST /replication", Handle: Returns(a.changeReplication)},
-		{Pattern: "POST /leader/{peer}", Handle: NoContent(a.chooseLeader)},
-		{Pattern: "DELETE /leader", Handle: NoContent(a.releaseLeader)},
-		{Pattern: "POST /upgrade/finish", Handle: Returns(a.finishUpgrade)},
-		{Pattern: "POST /add", Handle: a.add},
-		{Pattern: "GET /allocations", Handle: a.allocations},
-		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, a.allocation)},
-		{Pattern: "GET /pins", Handle: a.statusAll},
-		{Pattern: "POST /pins", Handle: a.bulk},
-		{Pattern: "POST /pins/{hash}/recover", Handle: WithParam(cidParam, a.recoverOne)},
-		{Pattern: "POST /pins/recover", Handle: a.recoverAll},
-		{Pattern: "POST /pins/rebalance", Handle: a.rebalance},
-		{Pattern: "GET /pins/{hash}", Handle: WithParam(cidParam, a.status)},
-		{Pattern: "GET /pins/{hash}/claims", Handle: WithParam(cidParam, a.claims)},
-		{Pattern: "GET /pins/{hash}/announcements", Handle: WithParam(cidParam, a.announcements)},
-		{Pattern: "GET /check", Handle: Returns(a.checkRetrievable)},
-		{Pattern: "POST /pins/{hash}", Handle: WithParam(cidParam, a.pin)},
-		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, a.pinPath)},
-		{Pattern: "DELETE /pins/{hash}", Handle: WithParam(cidParam, a.unpin)},
-		{Pattern: "DELETE " + byPath, Handle: WithParam(pathParam, a.unpinPath)},
+		{Pattern: "GET /id", Handle: Returns(h.id)},
+		{Pattern: "GET /version", Handle: Returns(h.version)},
+		{Pattern: "GET /peers", Handle: h.peers},
+		{Pattern: "POST /peers", Handle: Returns(h.peerAdd)},
+		{Pattern: "DELETE /peers/{peer}", Handle: NoContent(h.peerRemove)},
+		{Pattern: "POST /peers/{peer}/drain", Handle: NoContent(h.drain)},
+		{Pattern: "DELETE /peers/{peer}/drain", Handle: NoContent(h.drain)},
+		{Pattern: "GET /replication", Handle: Returns(h.replication)},
+		{Pattern: "POST /replication", Handle: Returns(h.changeReplication)},
+		{Pattern: "POST /leader/{peer}", Handle: NoContent(h.chooseLeader)},
+		{Pattern: "DELETE /leader", Handle: NoContent(h.releaseLeader)},
+		{Pattern: "POST /upgrade/finish", Handle: Returns(h.finishUpgrade)},
+		{Pattern: "POST /add", Handle: h.add},
+		{Pattern: "GET /allocations", Handle: h.allocations},
+		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, h.allocation)},
+		{Pattern: "GET /pins", Handle: h.statusAll},
+		{Pattern: "POST /pins", Handle: h.bulk},
+		{Pattern: "POST /pins/{hash}/recover", Handle: WithParam(cidParam, h.recoverOne)},
+		{Pattern: "POST /pins/recover", Handle: h.recoverAll},
+		{Pattern: "POST /pins/rebalance", Handle: h.rebalance},
+		{Pattern: "GET /pins/{hash}", Handle: WithParam(cidParam, h.status)},
+		{Pattern: "GET /pins/{hash}/claims", Handle: WithParam(cidParam, h.claims)},
+		{Pattern: "GET /pins/{hash}/announcements", Handle: WithParam(cidParam, h.announcements)},
+		{Pattern: "GET /check", Handle: Returns(h.checkRetrievable)},
+		{Pattern: "POST /pins/{hash}", Handle: WithParam(cidParam, h.pin)},
+		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, h.pinPath)},
+		{Pattern: "DELETE /pins/{hash}", Handle: WithParam(cidParam, h.unpin)},
+		{Pattern: "DELETE " + byPath, Handle: WithParam(pathParam, h.unpinPath)},
 		// After the route by path, because /pins/ipns/claims/own is a path.
-		{Pattern: "DELETE /pins/{hash}/claims/own", Handle: WithParam(cidParam, a.unpinOwn)},
-		{Pattern: "GET /backup", Handle: a.backup},
-		{Pattern: "POST /restore", Handle: Returns(a.restore)},
-		{Pattern: "POST /restore/plan", Handle: Returns(a.restorePlan)},
-		{Pattern: "POST /restore/part", Handle: Returns(a.restorePart)},
-		{Pattern: "POST /restore/missing", Handle: Returns(a.restoreMissing)},
-		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, a.repoGC)},
-		{Pattern: "POST " + member.VerifyPath, Handle: a.verify, Forwarded: true},
-		{Pattern: "GET /events", Handle: a.events},
-		{Pattern: "GET /overview", Handle: Returns(a.overview)},
-		{Pattern: "GET /health", Handle: a.health},
-		{Pattern: "GET /health/alerts", Handle: Returns(a.alerts)},
-		{Pattern: "GET /health/bandwidth", Handle: Returns(a.bandwidth)},
-		{Pattern: "GET /health/graph", Handle: Returns(a.graph)},
-		{Pattern: "GET " + member.ConsensusPath, Handle: Returns(a.consensus), Forwarded: true},
-		{Pattern: "GET /monitor/metrics", Handle: Returns(a.metricNames)},
-		{Pattern: "GET /monitor/metrics/{name}", Handle: Returns(a.metrics)},
-		{Pattern: "GET /deny", Handle: Returns(a.listDenials)},
-		{Pattern: "GET /deny/rule", Handle: Returns(a.denyRule)},
-		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, a.addDenial)},
-		{Pattern: "DELETE /deny", Handle: NoContent(a.removeDenial)},
-		{Pattern: "GET /audit", Handle: a.audit},
-		{Pattern: "POST /secret", Handle: Returns(a.rotateSecret)},
+		{Pattern: "DELETE /pins/{hash}/claims/own", Handle: WithParam(cidParam, h.unpinOwn)},
+		{Pattern: "GET /backup", Handle: h.backup},
+		{Pattern: "POST /restore", Handle: Returns(h.restore)},
+		{Pattern: "POST /restore/plan", Handle: Returns(h.restorePlan)},
+		{Pattern: "POST /restore/part", Handle: Returns(h.restorePart)},
+		{Pattern: "POST /restore/missing", Handle: Returns(h.restoreMissing)},
+		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, h.repoGC)},
+		{Pattern: "POST " + member.VerifyPath, Handle: h.verify, Forwarded: true},
+		{Pattern: "GET /events", Handle: h.events},
+		{Pattern: "GET /overview", Handle: Returns(h.overview)},
+		{Pattern: "GET /health", Handle: h.health},
+		{Pattern: "GET /health/alerts", Handle: Returns(h.alerts)},
+		{Pattern: "GET /health/bandwidth", Handle: Returns(h.bandwidth)},
+		{Pattern: "GET /health/graph", Handle: Returns(h.graph)},
+		{Pattern: "GET " + member.ConsensusPath, Handle: Returns(h.consensus), Forwarded: true},
+		{Pattern: "GET /monitor/metrics", Handle: Returns(h.metricNames)},
+		{Pattern: "GET /monitor/metrics/{name}", Handle: Returns(h.metrics)},
+		{Pattern: "GET /deny", Handle: Returns(h.listDenials)},
+		{Pattern: "GET /deny/rule", Handle: Returns(h.denyRule)},
+		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, h.addDenial)},
+		{Pattern: "DELETE /deny", Handle: NoContent(h.removeDenial)},
+		{Pattern: "GET /audit", Handle: h.audit},
+		{Pattern: "POST /secret", Handle: Returns(h.rotateSecret)},
 	}
 }
 
@@ -211,8 +211,8 @@ func unrouted(router *mux.Router) fault.Handler {
 
 // check refuses pages of other sites, ambiguous URLs and misspelled parameters. CORS would only
 // hide the response to a write from such a page. Other unknown parameters get a warning.
-func (a *handlers) check(next http.Handler) http.Handler {
-	return withErrors(a.Logger, func(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) check(next http.Handler) http.Handler {
+	return withErrors(h.Logger, func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}

@@ -33,28 +33,28 @@ func RestoreParams(r *http.Request) (how peer.RestoreRequest, err error) {
 	return how, err
 }
 
-func (a *handlers) restore(r *http.Request) (any, error) {
+func (h *handlers) restore(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
 		return nil, err
 	}
-	return a.restoreBody(r, how)
+	return h.restoreBody(r, how)
 }
 
 // restorePlan is restore with dry-run=true. Earlier releases ignore that parameter, and have no
 // such route.
-func (a *handlers) restorePlan(r *http.Request) (any, error) {
+func (h *handlers) restorePlan(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
 		return nil, err
 	}
 	how.DryRun = true
-	return a.restoreBody(r, how)
+	return h.restoreBody(r, how)
 }
 
 // restorePart is restore for one name, bucket or pin. Earlier releases ignore these parameters, and
 // have no such route.
-func (a *handlers) restorePart(r *http.Request) (any, error) {
+func (h *handlers) restorePart(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
 		return nil, err
@@ -62,21 +62,21 @@ func (a *handlers) restorePart(r *http.Request) (any, error) {
 	if how.Only.IsZero() {
 		return nil, badRequest("set one of the parameters name, bucket and pin")
 	}
-	return a.restoreBody(r, how)
+	return h.restoreBody(r, how)
 }
 
 // restoreMissing is restore for the claims that the cluster lacks.
-func (a *handlers) restoreMissing(r *http.Request) (any, error) {
+func (h *handlers) restoreMissing(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
 		return nil, err
 	}
 	how.Only.Missing = true
-	return a.restoreBody(r, how)
+	return h.restoreBody(r, how)
 }
 
 // restoreBody buffers and checks the whole file before the first change.
-func (a *handlers) restoreBody(r *http.Request, how peer.RestoreRequest) (any, error) {
+func (h *handlers) restoreBody(r *http.Request, how peer.RestoreRequest) (any, error) {
 	var file upload.Backlog
 	defer file.Close()
 	summary, err := backup.Read(io.TeeReader(r.Body, &file), backup.Visitor{})
@@ -89,7 +89,7 @@ func (a *handlers) restoreBody(r *http.Request, how peer.RestoreRequest) (any, e
 	case summary.Pins == 0 && summary.Stock:
 		return nil, badRequest("the file is empty")
 	}
-	how.Open, how.Summary, how.Accounts = file.Reader, summary, a.Accounts
+	how.Open, how.Summary, how.Accounts = file.Reader, summary, h.Accounts
 	consensus.Describe(r.Context(), "restore from a file")
-	return a.Backups.Restore(r.Context(), how)
+	return h.Backups.Restore(r.Context(), how)
 }

@@ -19,7 +19,7 @@ func asGlobal(emit func(clusterapi.GlobalPinInfo) error) func(clusterapi.PinInfo
 	return func(p clusterapi.PinInfo) error { return emit(p.ToGlobal()) }
 }
 
-func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	local, err := localParam(r)
 	if err != nil {
@@ -30,16 +30,16 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		return Stream(a.Logger, w, r, a.statusOf(cids, local))
+		return Stream(h.Logger, w, r, h.statusOf(cids, local))
 	}
 	filter, err := statuses(q.Get("filter"))
 	if err != nil {
 		return err
 	}
 	if local {
-		return Stream(a.Logger, w, r, func(ctx context.Context,
+		return Stream(h.Logger, w, r, func(ctx context.Context,
 			emit func(clusterapi.GlobalPinInfo) error) error {
-			return a.Cluster.StatusAllLocal(ctx, filter, asGlobal(emit))
+			return h.Cluster.StatusAllLocal(ctx, filter, asGlobal(emit))
 		})
 	}
 	selection, all, err := parseSelection(r)
@@ -56,16 +56,16 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	}
 	if all {
 		matches := func(info pinstatus.Status) bool { return !allPeers || info.Matches(filter) }
-		return Stream(a.Logger, w, r, func(ctx context.Context, emit func(pinstatus.Status) error) error {
+		return Stream(h.Logger, w, r, func(ctx context.Context, emit func(pinstatus.Status) error) error {
 			candidates := func(index uint64) ([]clusterapi.Cid, bool) {
-				return a.Candidates(ctx, index, filter)
+				return h.Candidates(ctx, index, filter)
 			}
-			return a.Cluster.StatusAmong(ctx, candidates, peers, filtered(matches, emit))
+			return h.Cluster.StatusAmong(ctx, candidates, peers, filtered(matches, emit))
 		})
 	}
-	return writeSelected(a, w, r, selection,
+	return writeSelected(h, w, r, selection,
 		func(ctx context.Context, pins []clusterapi.Pin) ([]*pinstatus.Status, error) {
-			found, err := a.Cluster.StatusOf(ctx, pins, peers)
+			found, err := h.Cluster.StatusOf(ctx, pins, peers)
 			if err != nil {
 				return nil, err
 			}
@@ -79,10 +79,10 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 }
 
 // statusOf looks up several CIDs. An error for one does not affect the others.
-func (a *handlers) statusOf(cids []clusterapi.Cid, local bool) producer[pinstatus.Status] {
+func (h *handlers) statusOf(cids []clusterapi.Cid, local bool) producer[pinstatus.Status] {
 	return func(ctx context.Context, emit func(pinstatus.Status) error) error {
 		return errors.Join(request.Each(ctx, cids, func(c clusterapi.Cid) error {
-			info, err := a.statusOne(ctx, c, local)
+			info, err := h.statusOne(ctx, c, local)
 			if err != nil {
 				return fmt.Errorf("status of %s: %w", c, err)
 			}
@@ -91,20 +91,20 @@ func (a *handlers) statusOf(cids []clusterapi.Cid, local bool) producer[pinstatu
 	}
 }
 
-func (a *handlers) statusOne(ctx context.Context, c clusterapi.Cid,
+func (h *handlers) statusOne(ctx context.Context, c clusterapi.Cid,
 	local bool) (pinstatus.Status, error) {
 	if local {
-		return pinstatus.Status{GlobalPinInfo: a.Cluster.StatusLocal(ctx, c).ToGlobal()}, nil
+		return pinstatus.Status{GlobalPinInfo: h.Cluster.StatusLocal(ctx, c).ToGlobal()}, nil
 	}
-	return a.Cluster.Status(ctx, c)
+	return h.Cluster.Status(ctx, c)
 }
 
-func (a *handlers) status(r *http.Request, c clusterapi.Cid) (any, error) {
+func (h *handlers) status(r *http.Request, c clusterapi.Cid) (any, error) {
 	local, err := localParam(r)
 	if err != nil {
 		return nil, err
 	}
-	info, err := a.statusOne(r.Context(), c, local)
+	info, err := h.statusOne(r.Context(), c, local)
 	if err != nil {
 		return nil, err
 	}
@@ -112,43 +112,43 @@ func (a *handlers) status(r *http.Request, c clusterapi.Cid) (any, error) {
 	return json.RawMessage(line), err
 }
 
-func (a *handlers) recoverOne(r *http.Request, c clusterapi.Cid) (any, error) {
+func (h *handlers) recoverOne(r *http.Request, c clusterapi.Cid) (any, error) {
 	local, err := localParam(r)
 	if err != nil {
 		return nil, err
 	}
 	if local {
-		info, err := a.Cluster.RecoverLocal(r.Context(), c)
+		info, err := h.Cluster.RecoverLocal(r.Context(), c)
 		if err != nil {
 			return nil, err
 		}
 		return info.ToGlobal(), nil
 	}
-	return a.Cluster.Recover(r.Context(), c)
+	return h.Cluster.Recover(r.Context(), c)
 }
 
-func (a *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
 	local, err := localParam(r)
 	switch {
 	case err != nil:
 		return err
 	case local:
-		return Stream(a.Logger, w, r, func(ctx context.Context,
+		return Stream(h.Logger, w, r, func(ctx context.Context,
 			emit func(clusterapi.GlobalPinInfo) error) error {
-			return a.Cluster.RecoverAllLocal(ctx, asGlobal(emit))
+			return h.Cluster.RecoverAllLocal(ctx, asGlobal(emit))
 		})
 	}
-	return Stream(a.Logger, w, r, a.Cluster.RecoverAll)
+	return Stream(h.Logger, w, r, h.Cluster.RecoverAll)
 }
 
 // rebalance transfers pins until all peers hold about the same number, and streams each one. With
 // dry-run it only plans them.
-func (a *handlers) rebalance(w http.ResponseWriter, r *http.Request) error {
+func (h *handlers) rebalance(w http.ResponseWriter, r *http.Request) error {
 	dry, err := boolParam(r, "dry-run")
 	if err != nil {
 		return err
 	}
-	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(api.Move) error) error {
-		return a.Cluster.Rebalance(ctx, dry, emit)
+	return Stream(h.Logger, w, r, func(ctx context.Context, emit func(api.Move) error) error {
+		return h.Cluster.Rebalance(ctx, dry, emit)
 	})
 }

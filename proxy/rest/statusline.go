@@ -91,10 +91,10 @@ func (e *statusEncoder) peer(id string, info clusterapi.PinInfoShort) {
 
 // fits reports whether the description is still correct. It compares the address slices by
 // identity, not by content.
-func (s encodedPeer) fits(info clusterapi.PinInfoShort) bool {
-	same := len(s.of.IPFSAddresses) == len(info.IPFSAddresses) &&
-		(len(info.IPFSAddresses) == 0 || &s.of.IPFSAddresses[0] == &info.IPFSAddresses[0])
-	return same && s.of.PeerName == info.PeerName && s.of.IPFS == info.IPFS
+func (p encodedPeer) fits(info clusterapi.PinInfoShort) bool {
+	same := len(p.of.IPFSAddresses) == len(info.IPFSAddresses) &&
+		(len(info.IPFSAddresses) == 0 || &p.of.IPFSAddresses[0] == &info.IPFSAddresses[0])
+	return same && p.of.PeerName == info.PeerName && p.of.IPFS == info.IPFS
 }
 
 // value appends a prefix and the JSON of v.

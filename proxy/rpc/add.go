@@ -103,14 +103,14 @@ func (r *recentBlocks) PinLock(ctx context.Context) blockstore.Unlocker {
 type syncedByPin struct{ repo.Repo }
 
 // Datastore implements repo.Repo.
-func (r syncedByPin) Datastore() repo.Datastore { return withoutBlockSync{r.Repo.Datastore()} }
+func (s syncedByPin) Datastore() repo.Datastore { return withoutBlockSync{s.Repo.Datastore()} }
 
 type withoutBlockSync struct{ repo.Datastore }
 
 // Sync implements datastore.Datastore.
-func (d withoutBlockSync) Sync(ctx context.Context, prefix datastore.Key) error {
+func (w withoutBlockSync) Sync(ctx context.Context, prefix datastore.Key) error {
 	if prefix == blockstore.BlockPrefix {
 		return nil
 	}
-	return d.Datastore.Sync(ctx, prefix)
+	return w.Datastore.Sync(ctx, prefix)
 }

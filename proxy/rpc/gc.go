@@ -175,7 +175,7 @@ type removingStore struct {
 }
 
 // DeleteBlock implements blockstore.Blockstore.
-func (b removingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	defer b.removed()
-	return b.GCBlockstore.DeleteBlock(ctx, c)
+func (s removingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
+	defer s.removed()
+	return s.GCBlockstore.DeleteBlock(ctx, c)
 }

@@ -41,10 +41,10 @@ type clusterLinks struct {
 var _ ipld.LinkGetter = clusterLinks{}
 
 func newClusterLinks(blocks *clusterBlocks) clusterLinks {
-	k := clusterLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
+	l := clusterLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
 		blocks: blocks}
-	k.remoteLinks = link.NewMethod(blocks.peers, "/node/blocks/links", link.CallTimeout, k.handleLinks)
-	return k
+	l.remoteLinks = link.NewMethod(blocks.peers, "/node/blocks/links", link.CallTimeout, l.handleLinks)
+	return l
 }
 
 func offlineDAG(blocks blockstore.Blockstore) ipld.DAGService {
@@ -52,8 +52,8 @@ func offlineDAG(blocks blockstore.Blockstore) ipld.DAGService {
 }
 
 // GetLinks implements ipld.LinkGetter.
-func (k clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
-	links, err := ipld.GetLinks(ctx, k.own, c)
+func (l clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
+	links, err := ipld.GetLinks(ctx, l.own, c)
 	if !ipld.IsNotFound(err) {
 		return links, err
 	}
@@ -64,9 +64,9 @@ func (k clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, er
 	if line, ok := cache.LoadAndDelete(c.String()); ok { // a walk reads each block once
 		return parseLinks(line.(string))
 	}
-	lines, err := callOthers(ctx, k.blocks, errNoBlock,
+	lines, err := callOthers(ctx, l.blocks, errNoBlock,
 		func(ctx context.Context, id peer.ID) ([]byte, error) {
-			return k.remoteLinks.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
+			return l.remoteLinks.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
 		})
 	if errors.Is(err, errNoBlock) {
 		return nil, nil
@@ -103,7 +103,7 @@ func withLinkCache(next http.Handler) http.Handler {
 }
 
 // handleLinks fails if this peer is missing the first block.
-func (k clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []byte, err error) {
+func (l clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []byte, err error) {
 	seen := cid.NewSet()
 	size := 0
 	for next := []cid.Cid{root.Cid.Cid}; len(next) > 0 && seen.Len() < linksBlocks &&
@@ -111,7 +111,7 @@ func (k clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []b
 		if next[0].Type() == cid.Raw || !seen.Visit(next[0]) {
 			continue
 		}
-		node, err := k.own.Get(ctx, next[0])
+		node, err := l.own.Get(ctx, next[0])
 		if err != nil && lines == nil {
 			return nil, err
 		}

@@ -21,10 +21,10 @@ type latePinset struct {
 	fails error
 }
 
-func (s latePinset) PinAndCommit(ctx context.Context, _ cid.Cid, _ clusterapi.PinMode, _ string,
+func (p latePinset) PinAndCommit(ctx context.Context, _ cid.Cid, _ clusterapi.PinMode, _ string,
 	_ bool) (func(context.Context) error, error) {
 	<-ctx.Done()
-	return nil, s.fails
+	return nil, p.fails
 }
 
 // A timeout during a fetch gives kubo's error. A timeout during the commit reports an unknown

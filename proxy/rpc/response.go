@@ -78,121 +78,121 @@ type heldResponse struct {
 }
 
 // Header implements http.ResponseWriter.
-func (a *heldResponse) Header() http.Header {
-	if a.relay != nil {
-		return a.relay.Header()
+func (r *heldResponse) Header() http.Header {
+	if r.relay != nil {
+		return r.relay.Header()
 	}
-	return a.ResponseWriter.Header()
+	return r.ResponseWriter.Header()
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *heldResponse) WriteHeader(status int) {
-	if a.status == 0 {
-		a.status = status
+func (r *heldResponse) WriteHeader(status int) {
+	if r.status == 0 {
+		r.status = status
 	}
 }
 
 // Write implements http.ResponseWriter.
-func (a *heldResponse) Write(p []byte) (int, error) {
-	a.WriteHeader(http.StatusOK)
-	if _, err := a.write(a.short.pass(p)); err != nil {
+func (r *heldResponse) Write(p []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	if _, err := r.write(r.short.pass(p)); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-func (a *heldResponse) write(p []byte) (int, error) {
-	if a.isBuffering() {
-		return a.backlog.Write(p)
+func (r *heldResponse) write(p []byte) (int, error) {
+	if r.isBuffering() {
+		return r.backlog.Write(p)
 	}
-	a.sendHeader()
-	if a.relay != nil && (a.upload || a.status == http.StatusOK) { // a refusal keeps its length
-		return a.relay.Write(p)
+	r.sendHeader()
+	if r.relay != nil && (r.upload || r.status == http.StatusOK) { // a refusal keeps its length
+		return r.relay.Write(p)
 	}
-	return a.ResponseWriter.Write(p)
+	return r.ResponseWriter.Write(p)
 }
 
 // Flush implements http.Flusher, which kubo needs.
-func (a *heldResponse) Flush() {
+func (r *heldResponse) Flush() {
 	// Kubo also flushes after it has failed to read the first block, which can still set the status.
-	if a.isBuffering() || a.proxied && a.reads && !a.sent {
+	if r.isBuffering() || r.proxied && r.reads && !r.sent {
 		return
 	}
-	a.WriteHeader(http.StatusOK)
-	a.sendHeader()
-	if a.relay != nil {
-		a.relay.Flush()
+	r.WriteHeader(http.StatusOK)
+	r.sendHeader()
+	if r.relay != nil {
+		r.relay.Flush()
 		return
 	}
-	_ = http.NewResponseController(a.ResponseWriter).Flush() // the client is gone if this fails
+	_ = http.NewResponseController(r.ResponseWriter).Flush() // the client is gone if this fails
 }
 
 // Unwrap lets http.ResponseController use the methods of the underlying writer.
-func (a *heldResponse) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (r *heldResponse) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-func (a *heldResponse) isBuffering() bool {
-	return a.hold || a.short.holding || a.backlog.Size() > 0 || !a.upload && a.acks.pending()
+func (r *heldResponse) isBuffering() bool {
+	return r.hold || r.short.holding || r.backlog.Size() > 0 || !r.upload && r.acks.pending()
 }
 
 // failed reports whether the command itself responded with an error.
-func (a *heldResponse) failed() bool {
-	return a.status >= http.StatusBadRequest || a.Header().Get(fault.StreamError) != ""
+func (r *heldResponse) failed() bool {
+	return r.status >= http.StatusBadRequest || r.Header().Get(fault.StreamError) != ""
 }
 
 // sendHeader replaces kubo's 500 with the status of the cluster's error, if there was one.
-func (a *heldResponse) sendHeader() {
-	if a.sent || a.status == 0 {
+func (r *heldResponse) sendHeader() {
+	if r.sent || r.status == 0 {
 		return
 	}
-	a.sent = true
-	if refuse := a.acks.refusal(); a.status == http.StatusInternalServerError && refuse != 0 {
-		a.status = refuse
+	r.sent = true
+	if refuse := r.acks.refusal(); r.status == http.StatusInternalServerError && refuse != 0 {
+		r.status = refuse
 	}
-	if a.status == http.StatusServiceUnavailable {
-		a.Header().Set("Retry-After", fault.RetryAfter)
-		a.Header().Set("Cache-Control", "no-store")
+	if r.status == http.StatusServiceUnavailable {
+		r.Header().Set("Retry-After", fault.RetryAfter)
+		r.Header().Set("Cache-Control", "no-store")
 	}
-	a.ResponseWriter.WriteHeader(a.status)
+	r.ResponseWriter.WriteHeader(r.status)
 }
 
 // finish sends the delayed output, or an error instead. unacknowledged is the pins' error.
-func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
-	if a.relay != nil {
-		a.relay.Close()
+func (r *heldResponse) finish(body io.Reader, unacknowledged error) {
+	if r.relay != nil {
+		r.relay.Close()
 	}
-	if _, err := a.backlog.Write(a.short.release()); err != nil {
+	if _, err := r.backlog.Write(r.short.release()); err != nil {
 		unacknowledged = errors.Join(unacknowledged, err)
 	}
-	late := a.Header().Get(fault.StreamError)
-	status := a.acks.refusal()
-	if status == 0 && a.proxied {
+	late := r.Header().Get(fault.StreamError)
+	status := r.acks.refusal()
+	if status == 0 && r.proxied {
 		status = http.StatusInternalServerError
 	}
 	text := late
-	if late != "" && a.items {
-		text = withItemErrors(late, a.backlog.Reader())
+	if late != "" && r.items {
+		text = withItemErrors(late, r.backlog.Reader())
 	}
 	if unacknowledged != nil {
 		status = fault.Status(unacknowledged)
 		text = unacknowledged.Error()
 	}
 	switch {
-	case a.sent && unacknowledged != nil:
-		a.Header().Set(fault.StreamError, text)
-	case a.sent:
-		_, _ = a.backlog.WriteTo(a.ResponseWriter) // the client is gone if this fails
+	case r.sent && unacknowledged != nil:
+		r.Header().Set(fault.StreamError, text)
+	case r.sent:
+		_, _ = r.backlog.WriteTo(r.ResponseWriter) // the client is gone if this fails
 	case text != "" && status != 0:
-		fault.WriteKubo(a.ResponseWriter, status, errors.New(text))
+		fault.WriteKubo(r.ResponseWriter, status, errors.New(text))
 	default:
-		a.Header().Del(fault.StreamError) // it is a trailer
-		if a.hold && !a.failed() && upload.Drain(body) {
+		r.Header().Del(fault.StreamError) // it is a trailer
+		if r.hold && !r.failed() && upload.Drain(body) {
 			// Kubo closes connections on which it responds before the end of the request.
-			a.Header()["Connection"] = a.connection
+			r.Header()["Connection"] = r.connection
 		}
-		a.sendHeader()
-		_, _ = a.backlog.WriteTo(a.ResponseWriter)
+		r.sendHeader()
+		_, _ = r.backlog.WriteTo(r.ResponseWriter)
 		if late != "" {
-			a.Header().Set(fault.StreamError, late)
+			r.Header().Set(fault.StreamError, late)
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 type boundSessions struct{ ipld.DAGService }
 
 // Session implements merkledag.SessionMaker.
-func (d boundSessions) Session(ctx context.Context) ipld.NodeGetter {
-	return boundSession{merkledag.NewSession(ctx, d.DAGService), ctx}
+func (s boundSessions) Session(ctx context.Context) ipld.NodeGetter {
+	return boundSession{merkledag.NewSession(ctx, s.DAGService), ctx}
 }
 
 type boundSession struct {

@@ -31,24 +31,24 @@ type Backlog struct {
 }
 
 // Write implements io.Writer.
-func (s *Backlog) Write(p []byte) (int, error) {
-	if s.Size()+int64(len(p)) <= cmp.Or(s.memoryLimit, backlogMemory) {
-		return s.memory.Write(p)
+func (b *Backlog) Write(p []byte) (int, error) {
+	if b.Size()+int64(len(p)) <= cmp.Or(b.memoryLimit, backlogMemory) {
+		return b.memory.Write(p)
 	}
 	var n int
-	if s.fileErr == nil {
-		n, s.fileErr = s.writeFile(p)
-		s.fileSize += int64(n)
+	if b.fileErr == nil {
+		n, b.fileErr = b.writeFile(p)
+		b.fileSize += int64(n)
 	}
-	if s.overflow.Len()+len(p[n:]) > maxOverflow {
-		return n, fmt.Errorf("buffer in a temporary file: %w", s.fileErr)
+	if b.overflow.Len()+len(p[n:]) > maxOverflow {
+		return n, fmt.Errorf("buffer in a temporary file: %w", b.fileErr)
 	}
-	s.overflow.Write(p[n:])
+	b.overflow.Write(p[n:])
 	return len(p), nil
 }
 
-func (s *Backlog) writeFile(p []byte) (int, error) {
-	if s.file == nil {
+func (b *Backlog) writeFile(p []byte) (int, error) {
+	if b.file == nil {
 		file, err := os.CreateTemp("", "underlay-body-")
 		if err != nil {
 			return 0, err
@@ -56,34 +56,34 @@ func (s *Backlog) writeFile(p []byte) (int, error) {
 		if err := os.Remove(file.Name()); err != nil {
 			return 0, errors.Join(err, file.Close())
 		}
-		s.file = file
+		b.file = file
 	}
-	return s.file.Write(p)
+	return b.file.Write(p)
 }
 
 // Size returns the number of bytes.
-func (s *Backlog) Size() int64 { return int64(s.memory.Len()+s.overflow.Len()) + s.fileSize }
+func (b *Backlog) Size() int64 { return int64(b.memory.Len()+b.overflow.Len()) + b.fileSize }
 
 // Reader returns a new reader of everything written so far.
-func (s *Backlog) Reader() io.Reader {
-	memory := bytes.NewReader(s.memory.Bytes())
-	if s.Size() == memory.Size() {
+func (b *Backlog) Reader() io.Reader {
+	memory := bytes.NewReader(b.memory.Bytes())
+	if b.Size() == memory.Size() {
 		return memory
 	}
 	// An empty section never reads its file, which may be nil.
-	return io.MultiReader(memory, io.NewSectionReader(s.file, 0, s.fileSize),
-		bytes.NewReader(s.overflow.Bytes()))
+	return io.MultiReader(memory, io.NewSectionReader(b.file, 0, b.fileSize),
+		bytes.NewReader(b.overflow.Bytes()))
 }
 
 // WriteTo implements io.WriterTo.
-func (s *Backlog) WriteTo(w io.Writer) (int64, error) {
-	return io.Copy(w, s.Reader())
+func (b *Backlog) WriteTo(w io.Writer) (int64, error) {
+	return io.Copy(w, b.Reader())
 }
 
 // Close closes the file.
-func (s *Backlog) Close() error {
-	if s.file == nil {
+func (b *Backlog) Close() error {
+	if b.file == nil {
 		return nil
 	}
-	return s.file.Close()
+	return b.file.Close()
 }

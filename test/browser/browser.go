@@ -77,21 +77,21 @@ func Open(t testing.TB, more ...chromedp.ExecAllocatorOption) *Tab {
 		chromedp.Flag("in-process-gpu", true), chromedp.Flag("js-flags", "--no-turbofan --no-maglev"),
 		chromedp.WSURLReadTimeout(stepTimeout))
 	options = append(options, more...)
-	b := &Tab{T: t, record: new(record)}
+	tab := &Tab{T: t, record: new(record)}
 	allocator, stop := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(stop)
-	ctx, cancel := chromedp.NewContext(allocator, chromedp.WithListener(b.add))
+	ctx, cancel := chromedp.NewContext(allocator, chromedp.WithListener(tab.add))
 	t.Cleanup(func() {
 		if err := chromedp.Cancel(ctx); err != nil && !errors.Is(err, context.Canceled) {
 			t.Logf("end the browser: %v", err)
 		}
 		cancel()
 	})
-	b.ctx = ctx
+	tab.ctx = ctx
 	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("start %s: %v", path, err)
 	}
-	return b
+	return tab
 }
 
 func (r *record) add(event any) {
@@ -114,23 +114,23 @@ func (r *record) add(event any) {
 }
 
 // In returns the same tab for a subtest.
-func (b *Tab) In(t testing.TB) *Tab { return &Tab{T: t, ctx: b.ctx, record: b.record} }
+func (tab *Tab) In(t testing.TB) *Tab { return &Tab{T: t, ctx: tab.ctx, record: tab.record} }
 
 // Do runs steps. The test fails if one of them fails.
-func (b *Tab) Do(steps ...chromedp.Action[chromedp.Void]) {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+func (tab *Tab) Do(steps ...chromedp.Action[chromedp.Void]) {
+	tab.T.Helper()
+	ctx, cancel := context.WithTimeout(tab.ctx, stepTimeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		b.T.Fatal(err)
+		tab.T.Fatal(err)
 	}
 }
 
 // Evaluate returns the value of a JavaScript expression, and awaits it if it is a promise. If the
 // browser replaces the page meanwhile, it evaluates the expression again in the new page.
-func Evaluate[T any](b *Tab, expression string) T {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+func Evaluate[T any](tab *Tab, expression string) T {
+	tab.T.Helper()
+	ctx, cancel := context.WithTimeout(tab.ctx, stepTimeout)
 	defer cancel()
 	for {
 		value, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
@@ -138,7 +138,7 @@ func Evaluate[T any](b *Tab, expression string) T {
 			return value
 		}
 		if !isReplaced(err) {
-			b.T.Fatalf("%s: %v", expression, err)
+			tab.T.Fatalf("%s: %v", expression, err)
 		}
 	}
 }
@@ -158,22 +158,22 @@ func isReplaced(err error) bool {
 
 // Goto opens a URL in a window of some width, with the colour scheme "light" or "dark". It clears
 // the record of earlier pages.
-func (b *Tab) Goto(url string, width int64, scheme string) {
-	b.T.Helper()
-	if b.signIn != "" {
-		b.submitSignIn(url)
+func (tab *Tab) Goto(url string, width int64, scheme string) {
+	tab.T.Helper()
+	if tab.signIn != "" {
+		tab.submitSignIn(url)
 	}
-	b.mu.Lock()
-	b.requests, b.responses, b.blocked, b.errors, b.bytes = nil, nil, nil, nil, 0
-	b.mu.Unlock()
-	b.Emulate(width, scheme)
-	b.Do(chromedp.Navigate(url))
+	tab.mu.Lock()
+	tab.requests, tab.responses, tab.blocked, tab.errors, tab.bytes = nil, nil, nil, nil, 0
+	tab.mu.Unlock()
+	tab.Emulate(width, scheme)
+	tab.Do(chromedp.Navigate(url))
 }
 
 // Emulate changes the width and the colour scheme of the window.
-func (b *Tab) Emulate(width int64, scheme string) {
-	b.T.Helper()
-	b.Do(chromedp.EmulateViewport(width, 800),
+func (tab *Tab) Emulate(width int64, scheme string) {
+	tab.T.Helper()
+	tab.Do(chromedp.EmulateViewport(width, 800),
 		chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 			_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 				Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
@@ -183,62 +183,62 @@ func (b *Tab) Emulate(width int64, scheme string) {
 }
 
 // BytesLoaded returns how many bytes the page has loaded over the network.
-func (b *Tab) BytesLoaded() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return int(b.bytes)
+func (tab *Tab) BytesLoaded() int {
+	tab.mu.Lock()
+	defer tab.mu.Unlock()
+	return int(tab.bytes)
 }
 
 // ExpectNoScriptErrors checks that no script of the page has failed.
-func (b *Tab) ExpectNoScriptErrors() {
-	b.T.Helper()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(b.errors) > 0 {
-		b.T.Errorf("scripts have failed: %q", b.errors)
+func (tab *Tab) ExpectNoScriptErrors() {
+	tab.T.Helper()
+	tab.mu.Lock()
+	defer tab.mu.Unlock()
+	if len(tab.errors) > 0 {
+		tab.T.Errorf("scripts have failed: %q", tab.errors)
 	}
 }
 
 // ExpectOnlyHost checks that the page has sent requests only to the host of the URL and its
 // subdomains.
-func (b *Tab) ExpectOnlyHost(base string) {
-	b.T.Helper()
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (tab *Tab) ExpectOnlyHost(base string) {
+	tab.T.Helper()
+	tab.mu.Lock()
+	defer tab.mu.Unlock()
 	own, err := url.Parse(base)
 	if err != nil {
-		b.T.Fatal(err)
+		tab.T.Fatal(err)
 	}
-	for _, request := range b.requests {
+	for _, request := range tab.requests {
 		u, err := url.Parse(request)
 		if err == nil && u.Scheme != "data" && u.Scheme != "blob" && u.Host != own.Host &&
 			!strings.HasSuffix(u.Host, "."+own.Host) {
-			b.T.Errorf("the page requests %s", request)
+			tab.T.Errorf("the page requests %s", request)
 		}
 	}
-	if !slices.ContainsFunc(b.requests, func(request string) bool {
+	if !slices.ContainsFunc(tab.requests, func(request string) bool {
 		return strings.Contains(request, own.Host)
 	}) {
-		b.T.Error("the request for the page itself was not recorded")
+		tab.T.Error("the request for the page itself was not recorded")
 	}
-	if len(b.blocked) > 0 {
-		b.T.Errorf("blocked by the Content-Security-Policy: %q", b.blocked)
+	if len(tab.blocked) > 0 {
+		tab.T.Errorf("blocked by the Content-Security-Policy: %q", tab.blocked)
 	}
 }
 
 // Screenshot takes a screenshot of the whole page. It saves the picture if the test fails, or
 // always if UNDERLAY_SCREENSHOTS names a directory.
-func (b *Tab) Screenshot(name string) {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+func (tab *Tab) Screenshot(name string) {
+	tab.T.Helper()
+	ctx, cancel := context.WithTimeout(tab.ctx, stepTimeout)
 	defer cancel()
 	picture, err := chromedp.Run(ctx, chromedp.FullScreenshot(100))
 	if err != nil {
-		b.T.Fatalf("take a screenshot: %v", err)
+		tab.T.Fatalf("take a screenshot: %v", err)
 	}
-	b.T.Cleanup(func() {
+	tab.T.Cleanup(func() {
 		dir := os.Getenv("UNDERLAY_SCREENSHOTS")
-		if dir == "" && b.T.Failed() {
+		if dir == "" && tab.T.Failed() {
 			dir = filepath.Join(os.TempDir(), "underlay-screenshots")
 		}
 		if dir == "" {
@@ -246,18 +246,18 @@ func (b *Tab) Screenshot(name string) {
 		}
 		path := filepath.Join(dir, name+".png")
 		if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(path, picture, 0o644)); err != nil {
-			b.T.Error(err)
+			tab.T.Error(err)
 			return
 		}
-		b.T.Logf("screenshot: %s", path)
+		tab.T.Logf("screenshot: %s", path)
 	})
 }
 
 // StatusOf returns the status of the last response whose URL has the suffix, or 0.
-func (b *Tab) StatusOf(suffix string) int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, r := range slices.Backward(b.responses) {
+func (tab *Tab) StatusOf(suffix string) int64 {
+	tab.mu.Lock()
+	defer tab.mu.Unlock()
+	for _, r := range slices.Backward(tab.responses) {
 		if strings.HasSuffix(r.URL, suffix) {
 			return r.Status
 		}
@@ -266,10 +266,10 @@ func (b *Tab) StatusOf(suffix string) int64 {
 }
 
 // PartialRanges returns the ranges of all partial responses whose URL has the suffix.
-func (b *Tab) PartialRanges(suffix string) (ranges []string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, r := range b.responses {
+func (tab *Tab) PartialRanges(suffix string) (ranges []string) {
+	tab.mu.Lock()
+	defer tab.mu.Unlock()
+	for _, r := range tab.responses {
 		if strings.HasSuffix(r.URL, suffix) && r.Status == http.StatusPartialContent {
 			ranges = append(ranges, fmt.Sprint(r.Headers["Content-Range"]))
 		}
@@ -278,17 +278,17 @@ func (b *Tab) PartialRanges(suffix string) (ranges []string) {
 }
 
 // Key presses a key.
-func (b *Tab) Key(key string) {
-	b.T.Helper()
-	b.Do(chromedp.KeyEvent(key))
+func (tab *Tab) Key(key string) {
+	tab.T.Helper()
+	tab.Do(chromedp.KeyEvent(key))
 }
 
 // Press presses a key that opens a page, and waits for the page.
-func (b *Tab) Press(key string) {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
+func (tab *Tab) Press(key string) {
+	tab.T.Helper()
+	ctx, cancel := context.WithTimeout(tab.ctx, stepTimeout)
 	defer cancel()
 	if _, err := chromedp.RunResponse(ctx, chromedp.KeyEvent(key)); err != nil {
-		b.T.Fatal(err)
+		tab.T.Fatal(err)
 	}
 }

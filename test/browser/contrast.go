@@ -26,7 +26,7 @@ const leastContrast = `(() => {
 
 // LeastContrast returns the lowest contrast between text and background on the page, as defined by
 // WCAG.
-func (b *Tab) LeastContrast() float64 {
-	b.T.Helper()
-	return Evaluate[float64](b, leastContrast)
+func (tab *Tab) LeastContrast() float64 {
+	tab.T.Helper()
+	return Evaluate[float64](tab, leastContrast)
 }

@@ -13,8 +13,8 @@ const pollEvery = 20 * time.Millisecond
 
 // await waits for the loaded page and its element, and then until the script returns no obstacle.
 // The script is the body of a function of selector and element.
-func (b *Tab) await(selector, script string) {
-	b.T.Helper()
+func (tab *Tab) await(selector, script string) {
+	tab.T.Helper()
 	expression := fmt.Sprintf(`(selector => {
 		const element = document.querySelector(selector)
 		if (document.readyState !== 'complete') return 'the page is loading'
@@ -22,13 +22,13 @@ func (b *Tab) await(selector, script string) {
 		%s
 	})(%q)`, script, selector)
 	for began := time.Now(); ; time.Sleep(pollEvery) {
-		obstacle := Evaluate[string](b, expression)
+		obstacle := Evaluate[string](tab, expression)
 		if obstacle == "" {
 			return
 		}
 		if time.Since(began) > stepTimeout {
-			b.T.Fatalf("use %s: %s. The page: %s", selector, obstacle,
-				Evaluate[string](b, "location + '\\n' + document.body?.innerText.slice(0, 2000)"))
+			tab.T.Fatalf("use %s: %s. The page: %s", selector, obstacle,
+				Evaluate[string](tab, "location + '\\n' + document.body?.innerText.slice(0, 2000)"))
 		}
 	}
 }
@@ -53,66 +53,66 @@ const locateScript = `if (!element.checkVisibility()) return 'it is hidden'
 	return ''`
 
 // Click clicks on an element with the mouse, again if the click misses it.
-func (b *Tab) Click(selector string) {
-	b.T.Helper()
-	b.clicks++
+func (tab *Tab) Click(selector string) {
+	tab.T.Helper()
+	tab.clicks++
 	for began := time.Now(); time.Since(began) < stepTimeout; {
-		b.await(selector, locateScript)
-		at := Evaluate[[]float64](b, "window.aim?.at ?? []")
+		tab.await(selector, locateScript)
+		at := Evaluate[[]float64](tab, "window.aim?.at ?? []")
 		if len(at) == 0 { // a new page
 			continue
 		}
-		b.Do(chromedp.MouseClickXY(at[0], at[1]))
-		if b.noScripts || Evaluate[bool](b, "window.aim?.hit ?? true") {
+		tab.Do(chromedp.MouseClickXY(at[0], at[1]))
+		if tab.noScripts || Evaluate[bool](tab, "window.aim?.hit ?? true") {
 			return
 		}
 	}
-	b.T.Fatalf("all clicks miss %s", selector)
+	tab.T.Fatalf("all clicks miss %s", selector)
 }
 
 // Clicks returns the number of clicks since its last call.
-func (b *Tab) Clicks() int {
-	n := b.clicks
-	b.clicks = 0
+func (tab *Tab) Clicks() int {
+	n := tab.clicks
+	tab.clicks = 0
 	return n
 }
 
 // Type types into an element.
-func (b *Tab) Type(selector, text string) {
-	b.T.Helper()
-	b.await(selector, `element.focus()
+func (tab *Tab) Type(selector, text string) {
+	tab.T.Helper()
+	tab.await(selector, `element.focus()
 		return document.activeElement === element ? '' : 'it does not take the focus'`)
-	b.Key(text)
+	tab.Key(text)
 }
 
 // TabTo presses the tab key until an element has the focus.
-func (b *Tab) TabTo(selector string) {
-	b.T.Helper()
+func (tab *Tab) TabTo(selector string) {
+	tab.T.Helper()
 	const most = 60
 	for range most {
-		if Evaluate[bool](b, fmt.Sprintf("document.activeElement.matches(%q)", selector)) {
+		if Evaluate[bool](tab, fmt.Sprintf("document.activeElement.matches(%q)", selector)) {
 			return
 		}
-		b.Key("\t")
+		tab.Key("\t")
 	}
-	b.T.Fatalf("the tab key does not reach %s", selector)
+	tab.T.Fatalf("the tab key does not reach %s", selector)
 }
 
 // SignIn makes the next Goto sign in at the console first, with a user and password or a token.
-func (b *Tab) SignIn(user, password string) {
-	b.signIn = url.Values{"name": {user}, "password": {password}}.Encode()
+func (tab *Tab) SignIn(user, password string) {
+	tab.signIn = url.Values{"name": {user}, "password": {password}}.Encode()
 }
 
 // submitSignIn sends the form of the page to sign in.
-func (b *Tab) submitSignIn(page string) {
-	b.T.Helper()
-	form := b.signIn
-	b.signIn = ""
+func (tab *Tab) submitSignIn(page string) {
+	tab.T.Helper()
+	form := tab.signIn
+	tab.signIn = ""
 	to, err := url.Parse(page)
 	if err != nil {
-		b.T.Fatal(err)
+		tab.T.Fatal(err)
 	}
-	b.Do(chromedp.Navigate(to.Scheme + "://" + to.Host + "/ui/sign-in"))
-	Evaluate[int64](b, fmt.Sprintf("fetch('/ui/sign-in', {method: 'POST', "+
+	tab.Do(chromedp.Navigate(to.Scheme + "://" + to.Host + "/ui/sign-in"))
+	Evaluate[int64](tab, fmt.Sprintf("fetch('/ui/sign-in', {method: 'POST', "+
 		"body: new URLSearchParams(%q)}).then(r => r.status)", form))
 }

@@ -13,34 +13,34 @@ import (
 
 // ChooseFiles selects local files in a file input, as in its dialog, and waits until the page has
 // them.
-func (b *Tab) ChooseFiles(selector string, paths ...string) {
-	b.T.Helper()
-	b.clicks++ // a user clicks to open the dialog
-	b.await(selector, `window.choosing = element
+func (tab *Tab) ChooseFiles(selector string, paths ...string) {
+	tab.T.Helper()
+	tab.clicks++ // a user clicks to open the dialog
+	tab.await(selector, `window.choosing = element
 		element.addEventListener('change', () => { window.choosing = null }, {once: true})
 		return ''`)
-	field := Evaluate[*runtime.RemoteObject](b, fmt.Sprintf("document.querySelector(%q)", selector))
-	b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+	field := Evaluate[*runtime.RemoteObject](tab, fmt.Sprintf("document.querySelector(%q)", selector))
+	tab.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.Call(ctx, dom.SetFileInputFiles,
 			dom.SetFileInputFilesParams{Files: paths, ObjectID: field.ObjectID})
 		return err
 	}))
 	// The browser lists a folder later. A script may clear the field or leave the page at once.
-	b.await("html", `return window.choosing?.files.length === 0 ? 'no file is chosen' : ''`)
+	tab.await("html", `return window.choosing?.files.length === 0 ? 'no file is chosen' : ''`)
 }
 
 // AwaitLoad waits for the page with its scripts.
-func (b *Tab) AwaitLoad() {
-	b.T.Helper()
-	Evaluate[bool](b, `document.readyState === 'complete' ||
+func (tab *Tab) AwaitLoad() {
+	tab.T.Helper()
+	Evaluate[bool](tab, `document.readyState === 'complete' ||
 		new Promise(done => addEventListener('load', () => done(true)))`)
 }
 
 // Drop drops local files and folders on an element.
-func (b *Tab) Drop(selector string, paths ...string) {
-	b.T.Helper()
-	b.await(selector, `return ''`)
-	at := Evaluate[[]float64](b, fmt.Sprintf(`(() => {
+func (tab *Tab) Drop(selector string, paths ...string) {
+	tab.T.Helper()
+	tab.await(selector, `return ''`)
+	at := Evaluate[[]float64](tab, fmt.Sprintf(`(() => {
 		const element = document.querySelector(%q)
 		element.scrollIntoView({block: 'start'})
 		const place = element.getBoundingClientRect()
@@ -52,7 +52,7 @@ func (b *Tab) Drop(selector string, paths ...string) {
 		input.DispatchDragEventTypeDragEnter, input.DispatchDragEventTypeDragOver,
 		input.DispatchDragEventTypeDrop,
 	} {
-		b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		tab.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 			_, err := chromedp.Call(ctx, input.DispatchDragEvent, input.DispatchDragEventParams{Type: kind,
 				X: at[0], Y: at[1], Data: data})
 			return err
@@ -61,16 +61,16 @@ func (b *Tab) Drop(selector string, paths ...string) {
 }
 
 // DisableScripts disables JavaScript until the test ends.
-func (b *Tab) DisableScripts() {
-	b.T.Helper()
+func (tab *Tab) DisableScripts() {
+	tab.T.Helper()
 	set := func(off bool) {
-		b.noScripts = off
-		b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		tab.noScripts = off
+		tab.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 			_, err := chromedp.Call(ctx, emulation.SetScriptExecutionDisabled,
 				emulation.SetScriptExecutionDisabledParams{Value: off})
 			return err
 		}))
 	}
 	set(true)
-	b.T.Cleanup(func() { set(false) })
+	tab.T.Cleanup(func() { set(false) })
 }

@@ -66,9 +66,9 @@ func cidV1() cid.Builder {
 }
 
 // file stores a file in blocks of the given size.
-func (m dagBuilder) file(content []byte, size int64) (ipld.Node, error) {
+func (b dagBuilder) file(content []byte, size int64) (ipld.Node, error) {
 	params := helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
-		CidBuilder: cidV1(), Dagserv: m.dags}
+		CidBuilder: cidV1(), Dagserv: b.dags}
 	builder, err := params.New(chunk.NewSizeSplitter(bytes.NewReader(content), size))
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (m dagBuilder) file(content []byte, size int64) (ipld.Node, error) {
 }
 
 // symlink stores a symbolic link to a path relative to its directory.
-func (m dagBuilder) symlink(to string) (ipld.Node, error) {
+func (b dagBuilder) symlink(to string) (ipld.Node, error) {
 	data, err := unixfs.SymlinkData(to)
 	if err != nil {
 		return nil, err
@@ -86,17 +86,17 @@ func (m dagBuilder) symlink(to string) (ipld.Node, error) {
 	if err := node.SetCidBuilder(cidV1()); err != nil {
 		return nil, err
 	}
-	return node, m.dags.Add(context.Background(), node)
+	return node, b.dags.Add(context.Background(), node)
 }
 
 // dir stores a directory. An entry is text, bytes or a node.
-func (m dagBuilder) dir(entries map[string]any) (ipld.Node, error) {
+func (b dagBuilder) dir(entries map[string]any) (ipld.Node, error) {
 	node := unixfs.EmptyDirNode()
 	if err := node.SetCidBuilder(cidV1()); err != nil {
 		return nil, err
 	}
 	for name, entry := range entries {
-		child, err := m.entry(entry)
+		child, err := b.entry(entry)
 		if err == nil {
 			err = node.AddNodeLink(name, child)
 		}
@@ -104,15 +104,15 @@ func (m dagBuilder) dir(entries map[string]any) (ipld.Node, error) {
 			return nil, fmt.Errorf("make %s: %w", name, err)
 		}
 	}
-	return node, m.dags.Add(context.Background(), node)
+	return node, b.dags.Add(context.Background(), node)
 }
 
-func (m dagBuilder) entry(e any) (ipld.Node, error) {
+func (b dagBuilder) entry(e any) (ipld.Node, error) {
 	switch e := e.(type) {
 	case string:
-		return m.file([]byte(e), 256<<10)
+		return b.file([]byte(e), 256<<10)
 	case []byte:
-		return m.file(e, 1000)
+		return b.file(e, 1000)
 	case ipld.Node:
 		return e, nil
 	}
@@ -120,14 +120,14 @@ func (m dagBuilder) entry(e any) (ipld.Node, error) {
 }
 
 // sharded stores a directory of n files in a HAMT.
-func (m dagBuilder) sharded(n int) (ipld.Node, error) {
-	shard, err := hamt.NewShard(m.dags, 16)
+func (b dagBuilder) sharded(n int) (ipld.Node, error) {
+	shard, err := hamt.NewShard(b.dags, 16)
 	if err != nil {
 		return nil, err
 	}
 	shard.SetCidBuilder(cidV1())
 	for i := range n {
-		child, err := m.file(fmt.Appendf(nil, "file %d", i), 1000)
+		child, err := b.file(fmt.Appendf(nil, "file %d", i), 1000)
 		if err == nil {
 			err = shard.Set(context.Background(), fmt.Sprintf("%03d.txt", i), child)
 		}
@@ -139,11 +139,11 @@ func (m dagBuilder) sharded(n int) (ipld.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return node, m.dags.Add(context.Background(), node)
+	return node, b.dags.Add(context.Background(), node)
 }
 
 // data stores a block with the given codec.
-func (m dagBuilder) data(codec uint64, content []byte) (cid.Cid, error) {
+func (b dagBuilder) data(codec uint64, content []byte) (cid.Cid, error) {
 	c, err := cid.V1Builder{Codec: codec, MhType: multihash.SHA2_256}.Sum(content)
 	if err != nil {
 		return c, err
@@ -152,7 +152,7 @@ func (m dagBuilder) data(codec uint64, content []byte) (cid.Cid, error) {
 	if err != nil {
 		return c, err
 	}
-	return c, m.store.Put(context.Background(), block)
+	return c, b.store.Put(context.Background(), block)
 }
 
 // readCAR returns the CIDs of the blocks of a CAR, in order, and checks each block against its CID.

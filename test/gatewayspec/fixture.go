@@ -113,33 +113,33 @@ func (f *Fixture) Rules() []Group {
 	}
 }
 
-func (f *Fixture) makeSite(m dagBuilder) (err error) {
+func (f *Fixture) makeSite(b dagBuilder) (err error) {
 	f.largeBytes = testkit.Noise(0, 2500)
-	if f.large, err = m.file(f.largeBytes, 1000); err != nil {
+	if f.large, err = b.file(f.largeBytes, 1000); err != nil {
 		return err
 	}
-	link, err := m.symlink("a note.txt")
+	link, err := b.symlink("a note.txt")
 	if err != nil {
 		return err
 	}
 	png := append([]byte("\x89PNG\r\n\x1a\n"), bytes.Repeat([]byte{1, 2}, 50)...)
-	if f.docs, err = m.dir(map[string]any{
+	if f.docs, err = b.dir(map[string]any{
 		"a note.txt": note, "twin.txt": note, "pixel.png": png, "link": link, oddName: "odd",
 		"page": "<!DOCTYPE html><html><body>no extension</body></html>",
 	}); err != nil {
 		return err
 	}
-	if f.sharded, err = m.sharded(100); err != nil {
+	if f.sharded, err = b.sharded(100); err != nil {
 		return err
 	}
-	f.site, err = m.dir(map[string]any{
+	f.site, err = b.dir(map[string]any{
 		"index.html": indexPage, "docs": f.docs, "large.bin": f.large, "sharded": f.sharded,
 		"ipfs": "a file that is called ipfs",
 	})
 	return err
 }
 
-func (f *Fixture) makeRedirects(m dagBuilder) (err error) {
+func (f *Fixture) makeRedirects(b dagBuilder) (err error) {
 	f.redirectBytes = `# rules are tried in order
 /old            /new.html
 /found          /new.html                302
@@ -153,22 +153,22 @@ func (f *Fixture) makeRedirects(m dagBuilder) (err error) {
 /away           https://other.example/x  302
 /new.html       /never.html              302
 `
-	if f.redirects, err = m.dir(map[string]any{
+	if f.redirects, err = b.dir(map[string]any{
 		"_redirects": f.redirectBytes, "new.html": "new", "404.html": "own 404", "410.html": "own 410",
 		"451.html": "own 451",
 	}); err != nil {
 		return err
 	}
-	if f.broken, err = m.dir(map[string]any{"_redirects": "/only-one-part\n",
+	if f.broken, err = b.dir(map[string]any{"_redirects": "/only-one-part\n",
 		"file.txt": "text"}); err != nil {
 		return err
 	}
-	f.spa, err = m.dir(map[string]any{"_redirects": "/* /index.html 200\n", "index.html": indexPage,
+	f.spa, err = b.dir(map[string]any{"_redirects": "/* /index.html 200\n", "index.html": indexPage,
 		"app.js": "app"})
 	return err
 }
 
-func (f *Fixture) makeData(m dagBuilder) (err error) {
+func (f *Fixture) makeData(b dagBuilder) (err error) {
 	// {"doc": link to the site, "text": "value"}, in each codec
 	f.cborBytes = bytes.Join([][]byte{[]byte("\xa2\x63doc"), testkit.CBORLink(f.site.Cid()),
 		[]byte("\x64text\x65value")}, nil)
@@ -182,7 +182,7 @@ func (f *Fixture) makeData(m dagBuilder) (err error) {
 		{&f.plainCBOR, codecCBOR, []byte("\xa1\x65plain\x64cbor")},
 		{&f.plainJSON, codecJSON, []byte(plainJSON)},
 	} {
-		if *block.into, err = m.data(block.codec, block.bytes); err != nil {
+		if *block.into, err = b.data(block.codec, block.bytes); err != nil {
 			return err
 		}
 	}
@@ -196,9 +196,9 @@ func (f *Fixture) makeData(m dagBuilder) (err error) {
 }
 
 // makeGap makes a file of three blocks. New leaves out the second.
-func (f *Fixture) makeGap(m dagBuilder) (err error) {
+func (f *Fixture) makeGap(b dagBuilder) (err error) {
 	f.gapBytes = testkit.Noise(0, 15_000) // detecting the type reads the first 4096
-	if f.gap, err = m.file(f.gapBytes, 5000); err != nil {
+	if f.gap, err = b.file(f.gapBytes, 5000); err != nil {
 		return err
 	}
 	for _, l := range f.gap.Links() {

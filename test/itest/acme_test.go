@@ -37,7 +37,7 @@ type pebble struct {
 // startPebble starts an authority whose certificates last so long.
 func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 	exe := testkit.Program(t, "pebble", "pebble")
-	a := &pebble{dns: dnstest.Start(t), roots: x509.NewCertPool()}
+	pb := &pebble{dns: dnstest.Start(t), roots: x509.NewCertPool()}
 	model := httptest.NewTLSServer(nil) // provides its certificate for 127.0.0.1
 	defer model.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(model.TLS.Certificates[0].PrivateKey)
@@ -53,9 +53,9 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 		"config": fmt.Sprintf(`{"pebble": {"listenAddress": %q, "managementListenAddress": %q,
 			"certificate": "cert", "privateKey": "key", "httpPort": %d, "tlsPort": %d,
 			"certificateValidityPeriod": %.0f, "profiles": {"default": {"validityPeriod": %.0[5]f}}}}`,
-			listen, manage, a.relay(t, false), a.relay(t, true), lifetime.Seconds()),
+			listen, manage, pb.relay(t, false), pb.relay(t, true), lifetime.Seconds()),
 	})
-	cmd := exec.CommandContext(t.Context(), exe, "-config", "config", "-dnsserver", a.dns.Addr)
+	cmd := exec.CommandContext(t.Context(), exe, "-config", "config", "-dnsserver", pb.dns.Addr)
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, []string{"PEBBLE_VA_NOSLEEP=1"}, os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -67,19 +67,19 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 			return err
 		}
 		root, err := ReadResponse(resp)
-		a.roots.AppendCertsFromPEM(root)
+		pb.roots.AppendCertsFromPEM(root)
 		return err
 	})
-	a.gateway = map[string]string{"tls_listen": "127.0.0.1:8443", "sites_domain": "sites.test",
-		"dns_server": a.dns.Addr, "acme_directory": "https://" + listen + "/dir",
+	pb.gateway = map[string]string{"tls_listen": "127.0.0.1:8443", "sites_domain": "sites.test",
+		"dns_server": pb.dns.Addr, "acme_directory": "https://" + listen + "/dir",
 		"acme_roots_file": filepath.Join(dir, "cert")}
-	section, _ := json.Marshal(a.gateway) // strings always encode
-	a.settings = settingsFile(t, "gateway: "+string(section)+"\nipfs: {Gateway: {NoDNSLink: true}}")
-	return a
+	section, _ := json.Marshal(pb.gateway) // strings always encode
+	pb.settings = settingsFile(t, "gateway: "+string(section)+"\nipfs: {Gateway: {NoDNSLink: true}}")
+	return pb
 }
 
 // relay stands for port 80 or 443 of all domains, and returns its real port.
-func (a *pebble) relay(t *testing.T, secure bool) int {
+func (pb *pebble) relay(t *testing.T, secure bool) int {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func (a *pebble) relay(t *testing.T, secure bool) int {
 		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
 			go func() {
 				defer in.Close()
-				if out, err := net.Dial("tcp", (*a.route.Load())(secure)); err == nil {
+				if out, err := net.Dial("tcp", (*pb.route.Load())(secure)); err == nil {
 					go func() { _, _ = io.Copy(out, in); out.Close() }()
 					_, _ = io.Copy(in, out)
 				}
@@ -109,8 +109,8 @@ func (p *Peer) gatewayAddr(secure bool) string {
 }
 
 // challenge lets only one kind of challenge through, and only to one peer.
-func (a *pebble) challenge(p *Peer, overTLS bool) {
-	a.route.Store(new(func(secure bool) string {
+func (pb *pebble) challenge(p *Peer, overTLS bool) {
+	pb.route.Store(new(func(secure bool) string {
 		if secure != overTLS {
 			return ""
 		}
@@ -119,9 +119,9 @@ func (a *pebble) challenge(p *Peer, overTLS bool) {
 }
 
 // visit requests a URL from a peer, as a browser that trusts the authority.
-func (a *pebble) visit(p *Peer, url string) (*http.Response, string, error) {
+func (pb *pebble) visit(p *Peer, url string) (*http.Response, string, error) {
 	transport := &http.Transport{ForceAttemptHTTP2: true,
-		TLSClientConfig: &tls.Config{RootCAs: a.roots},
+		TLSClientConfig: &tls.Config{RootCAs: pb.roots},
 		DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
 			return net.Dial("tcp", p.gatewayAddr(!strings.HasSuffix(address, ":80")))
 		}}
@@ -135,10 +135,10 @@ func (a *pebble) visit(p *Peer, url string) (*http.Response, string, error) {
 }
 
 // await waits until a URL shows the shop over HTTP/2, and returns the certificate's serial number.
-func (a *pebble) await(t *testing.T, p *Peer, url string) (serial string) {
+func (pb *pebble) await(t *testing.T, p *Peer, url string) (serial string) {
 	t.Helper()
 	Eventually(t, time.Minute, func() error {
-		resp, body, err := a.visit(p, url)
+		resp, body, err := pb.visit(p, url)
 		if err != nil {
 			return err
 		}
@@ -152,10 +152,10 @@ func (a *pebble) await(t *testing.T, p *Peer, url string) (serial string) {
 }
 
 // awaitOther waits until a URL has a new certificate, and returns its serial number.
-func (a *pebble) awaitOther(t *testing.T, p *Peer, url, old string) (serial string) {
+func (pb *pebble) awaitOther(t *testing.T, p *Peer, url, old string) (serial string) {
 	t.Helper()
 	Eventually(t, time.Minute, func() error {
-		if serial = a.await(t, p, url); serial == old {
+		if serial = pb.await(t, p, url); serial == old {
 			return fmt.Errorf("the certificate is still %s", old)
 		}
 		return nil

@@ -48,37 +48,37 @@ func newClaimant(t *testing.T, admin *Peer, name string) claimant {
 // An action changes an account's claims on content.
 type action = func(*sharedContent) error
 
-func (a claimant) rest(method, query string) action {
+func (cl claimant) rest(method, query string) action {
 	return func(c *sharedContent) error {
-		_, err := a.Do(method, "/pins/"+c.cid+query)
+		_, err := cl.Do(method, "/pins/"+c.cid+query)
 		return err
 	}
 }
 
-func (a claimant) rpc(command string) action {
+func (cl claimant) rpc(command string) action {
 	return func(c *sharedContent) error {
-		_, err := a.RPC(command, c.cid)
+		_, err := cl.RPC(command, c.cid)
 		return err
 	}
 }
 
-func (a claimant) update(c *sharedContent) error {
-	_, err := a.RPC("pin/update", a.mustAdd(a.t, []byte("before "+c.name), ""), c.cid)
+func (cl claimant) update(c *sharedContent) error {
+	_, err := cl.RPC("pin/update", cl.mustAdd(cl.t, []byte("before "+c.name), ""), c.cid)
 	return err
 }
 
 // updateFrom pins other content with the options of the caller's claim, which has two copies.
-func (a claimant) updateFrom(c *sharedContent) error {
-	byRPC := a.mustAdd(a.t, []byte("by RPC after "+c.name), "pin=false")
-	if _, err := a.RPC("pin/update", c.cid, byRPC, "unpin=false"); err != nil {
+func (cl claimant) updateFrom(c *sharedContent) error {
+	byRPC := cl.mustAdd(cl.t, []byte("by RPC after "+c.name), "pin=false")
+	if _, err := cl.RPC("pin/update", c.cid, byRPC, "unpin=false"); err != nil {
 		return err
 	}
 	byREST := &sharedContent{cid: InlineCID(c.name)}
-	if err := a.rest(http.MethodPost, "?pin-update="+c.cid)(byREST); err != nil {
+	if err := cl.rest(http.MethodPost, "?pin-update="+c.cid)(byREST); err != nil {
 		return err
 	}
 	for _, cid := range []string{byRPC, byREST.cid} {
-		pin, err := a.Allocation(cid)
+		pin, err := cl.Allocation(cid)
 		if err != nil {
 			return err
 		}
@@ -90,31 +90,31 @@ func (a claimant) updateFrom(c *sharedContent) error {
 	return nil
 }
 
-func (a claimant) pinInBulk(c *sharedContent) error {
+func (cl claimant) pinInBulk(c *sharedContent) error {
 	lines := 0
-	return a.PinMany(func() (string, bool) {
+	return cl.PinMany(func() (string, bool) {
 		lines++
 		return fmt.Sprintf(`{"cid": %q}`, c.cid), lines == 1
 	})
 }
 
-func (a claimant) add(c *sharedContent) error {
-	_, err := a.Add([]byte(c.name), "cid-version=1")
+func (cl claimant) add(c *sharedContent) error {
+	_, err := cl.Add([]byte(c.name), "cid-version=1")
 	return err
 }
 
-func (a claimant) addByREST(c *sharedContent) error {
-	return a.restAdd("cid-version=1", []byte(c.name))
+func (cl claimant) addByREST(c *sharedContent) error {
+	return cl.restAdd("cid-version=1", []byte(c.name))
 }
 
-func (a claimant) requestPin(c *sharedContent) error {
-	made, err := a.RequestPin(c.cid, c.name)
+func (cl claimant) requestPin(c *sharedContent) error {
+	made, err := cl.RequestPin(c.cid, c.name)
 	if err != nil {
 		return err
 	}
 	c.request = made.RequestID
-	Eventually(a.t, time.Minute, func() error {
-		found, err := a.PinRequest(c.request)
+	Eventually(cl.t, time.Minute, func() error {
+		found, err := cl.PinRequest(c.request)
 		if err == nil && found.Status != "pinned" {
 			return fmt.Errorf("the request for %s is %s", c.name, found.Status)
 		}
@@ -123,37 +123,38 @@ func (a claimant) requestPin(c *sharedContent) error {
 	return nil
 }
 
-func (a claimant) deleteRequest(c *sharedContent) error { return a.DeleteRequest(c.request) }
+func (cl claimant) deleteRequest(c *sharedContent) error { return cl.DeleteRequest(c.request) }
 
-func (a claimant) publish(c *sharedContent) error {
-	_, err := a.post("/names/"+c.name, fmt.Sprintf(`{"cid": %q}`, c.cid))
+func (cl claimant) publish(c *sharedContent) error {
+	_, err := cl.post("/names/"+c.name, fmt.Sprintf(`{"cid": %q}`, c.cid))
 	return err
 }
 
-func (a claimant) removeName(c *sharedContent) error {
-	_, err := a.Do(http.MethodDelete, "/names/"+c.name)
+func (cl claimant) removeName(c *sharedContent) error {
+	_, err := cl.Do(http.MethodDelete, "/names/"+c.name)
 	return err
 }
 
-func (a claimant) put(c *sharedContent) error {
-	_, err := a.s3.PutObject(a.t.Context(), &s3.PutObjectInput{Bucket: new("bob"), Key: &c.name,
+func (cl claimant) put(c *sharedContent) error {
+	_, err := cl.s3.PutObject(cl.t.Context(), &s3.PutObjectInput{Bucket: new("bob"), Key: &c.name,
 		Body: strings.NewReader(c.name)})
 	return err
 }
 
-func (a claimant) copyObject(c *sharedContent) error {
-	_, err := a.s3.CopyObject(a.t.Context(), &s3.CopyObjectInput{Bucket: new("bob"),
+func (cl claimant) copyObject(c *sharedContent) error {
+	_, err := cl.s3.CopyObject(cl.t.Context(), &s3.CopyObjectInput{Bucket: new("bob"),
 		Key: new(c.name + "-copy"), CopySource: new("bob/" + c.name)})
 	return err
 }
 
-func (a claimant) deleteObject(c *sharedContent) error {
-	_, err := a.s3.DeleteObject(a.t.Context(), &s3.DeleteObjectInput{Bucket: new("bob"), Key: &c.name})
+func (cl claimant) deleteObject(c *sharedContent) error {
+	_, err := cl.s3.DeleteObject(cl.t.Context(), &s3.DeleteObjectInput{Bucket: new("bob"),
+		Key: &c.name})
 	return err
 }
 
-func (a claimant) putInParts(c *sharedContent) error {
-	return putMultipart(a.t.Context(), a.s3, "bob", c.name)
+func (cl claimant) putInParts(c *sharedContent) error {
+	return putMultipart(cl.t.Context(), cl.s3, "bob", c.name)
 }
 
 // claimChange is a change of claims while a peer is down, with its preparation while all are up.
@@ -162,30 +163,30 @@ type claimChange struct {
 	change action
 }
 
-func (a claimant) changes() map[string]claimChange {
-	pin, unpin := a.rest(http.MethodPost, ""), a.rest(http.MethodDelete, "")
-	everywhere := a.rest(http.MethodPost, "?replication=-1")
-	three := a.rest(http.MethodPost, "?replication=3")
+func (cl claimant) changes() map[string]claimChange {
+	pin, unpin := cl.rest(http.MethodPost, ""), cl.rest(http.MethodDelete, "")
+	everywhere := cl.rest(http.MethodPost, "?replication=-1")
+	three := cl.rest(http.MethodPost, "?replication=3")
 	return map[string]claimChange{
 		"pin":              {change: pin},
-		"pin-one-copy":     {change: a.rest(http.MethodPost, "?replication=1")},
-		"pin-rpc":          {change: a.rpc("pin/add")},
-		"pin-bulk":         {change: a.pinInBulk},
-		"pin-update":       {change: a.update},
-		"add":              {change: a.add},
-		"add-rest":         {change: a.addByREST},
-		"request":          {change: a.requestPin},
-		"publish":          {change: a.publish},
-		"put":              {change: a.put},
-		"multipart":        {change: a.putInParts},
-		"update-from":      {[]action{pin}, a.updateFrom},
-		"copy":             {[]action{a.put}, a.copyObject},
-		"delete":           {[]action{a.put}, a.deleteObject},
-		"delete-one":       {[]action{a.put, a.copyObject}, a.deleteObject},
-		"delete-request":   {[]action{a.requestPin}, a.deleteRequest},
-		"remove-name":      {[]action{a.publish}, a.removeName},
+		"pin-one-copy":     {change: cl.rest(http.MethodPost, "?replication=1")},
+		"pin-rpc":          {change: cl.rpc("pin/add")},
+		"pin-bulk":         {change: cl.pinInBulk},
+		"pin-update":       {change: cl.update},
+		"add":              {change: cl.add},
+		"add-rest":         {change: cl.addByREST},
+		"request":          {change: cl.requestPin},
+		"publish":          {change: cl.publish},
+		"put":              {change: cl.put},
+		"multipart":        {change: cl.putInParts},
+		"update-from":      {[]action{pin}, cl.updateFrom},
+		"copy":             {[]action{cl.put}, cl.copyObject},
+		"delete":           {[]action{cl.put}, cl.deleteObject},
+		"delete-one":       {[]action{cl.put, cl.copyObject}, cl.deleteObject},
+		"delete-request":   {[]action{cl.requestPin}, cl.deleteRequest},
+		"remove-name":      {[]action{cl.publish}, cl.removeName},
 		"unpin":            {[]action{pin}, unpin},
-		"unpin-rpc":        {[]action{pin}, a.rpc("pin/rm")},
+		"unpin-rpc":        {[]action{pin}, cl.rpc("pin/rm")},
 		"unpin-everywhere": {[]action{everywhere}, unpin},
 		"lower":            {[]action{three}, pin},
 		"lower-everywhere": {[]action{everywhere}, three},

@@ -15,41 +15,41 @@ import (
 )
 
 // expect runs a command, and checks its exit code and a part of its output.
-func (u *commandLine) expect(code int, want string, args ...string) {
-	u.t.Helper()
-	if out := u.run("", args...); out.code != code || !strings.Contains(out.stdout+out.stderr, want) {
-		u.t.Errorf("underlay %v: %+v, want exit code %d and %q", args, out, code, want)
+func (cl *commandLine) expect(code int, want string, args ...string) {
+	cl.t.Helper()
+	if out := cl.run("", args...); out.code != code || !strings.Contains(out.stdout+out.stderr, want) {
+		cl.t.Errorf("underlay %v: %+v, want exit code %d and %q", args, out, code, want)
 	}
 }
 
 // sparesOtherFiles checks that downloads replace only their own kind. "pins" is a backup.
-func (u *commandLine) sparesOtherFiles() {
+func (cl *commandLine) sparesOtherFiles() {
 	const content = "\xff\x00 precious"
-	file := filepath.Join(u.dir, "precious")
+	file := filepath.Join(cl.dir, "precious")
 	if err := errors.Join(os.WriteFile(file, []byte(content), 0o600),
-		os.WriteFile(filepath.Join(u.dir, "blank"), nil, 0o600),
-		syscall.Mkfifo(filepath.Join(u.dir, "pipe"), 0o600)); err != nil {
-		u.t.Fatal(err)
+		os.WriteFile(filepath.Join(cl.dir, "blank"), nil, 0o600),
+		syscall.Mkfifo(filepath.Join(cl.dir, "pipe"), 0o600)); err != nil {
+		cl.t.Fatal(err)
 	}
-	u.expect(2, "is not a backup", "backup", "precious")
-	u.expect(2, "is not a backup", "backup", "pipe")
-	u.expect(2, "is not a report", "diag", "precious")
-	u.expect(1, "is not a backup", "restore", "precious")
-	u.expect(1, "open nodir: no such file", "backup", "nodir/")
-	u.expect(0, "saved", "backup", "pins")
-	u.expect(0, "saved", "backup", "blank")
-	u.expect(0, "saved NO content", "backup", "pins.zst")
-	u.expect(0, "saved", "backup", "pins.zst")
+	cl.expect(2, "is not a backup", "backup", "precious")
+	cl.expect(2, "is not a backup", "backup", "pipe")
+	cl.expect(2, "is not a report", "diag", "precious")
+	cl.expect(1, "is not a backup", "restore", "precious")
+	cl.expect(1, "open nodir: no such file", "backup", "nodir/")
+	cl.expect(0, "saved", "backup", "pins")
+	cl.expect(0, "saved", "backup", "blank")
+	cl.expect(0, "saved NO content", "backup", "pins.zst")
+	cl.expect(0, "saved", "backup", "pins.zst")
 	if got, err := os.ReadFile(file); err != nil || string(got) != content {
-		u.t.Errorf("the file has %q, %v", got, err)
+		cl.t.Errorf("the file has %q, %v", got, err)
 	}
 }
 
 // seesRepair damages a block of a running peer. verify and status report its repair.
-func (u *commandLine) seesRepair(c *Cluster, p *Peer) {
+func (cl *commandLine) seesRepair(c *Cluster, p *Peer) {
 	content := testkit.Noise(77, 5000)
 	cid := c.add(p, content, "cid-version=1")
-	Eventually(u.t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
+	Eventually(cl.t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
 	packs, _ := filepath.Glob(filepath.Join(p.dir, "data", "ipfs", "packs", "*.car"))
 	for _, pack := range packs {
 		raw, err := os.ReadFile(pack)
@@ -58,26 +58,26 @@ func (u *commandLine) seesRepair(c *Cluster, p *Peer) {
 		}
 		c.must(nil, err)
 	}
-	u.expect(0, "1, 1 repaired", "verify", "--repair", p.Name)
-	Eventually(u.t, time.Minute, func() error {
-		return contains(u.must("status"), "has repaired 1 damaged block")
+	cl.expect(0, "1, 1 repaired", "verify", "--repair", p.Name)
+	Eventually(cl.t, time.Minute, func() error {
+		return contains(cl.must("status"), "has repaired 1 damaged block")
 	})
 }
 
 // rotatesSecret changes the secret, and brings it into the settings of running peers and of the
 // stopped one. Commands warn until then, and keep seeing one cluster.
-func (u *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
+func (cl *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 	const warning = "The secret in use differs from the settings of peer1, peer2"
 	var secret string
-	Eventually(u.t, time.Minute, func() error {
-		out := u.run("", "secret", "rotate", "--quiet")
+	Eventually(cl.t, time.Minute, func() error {
+		out := cl.run("", "secret", "rotate", "--quiet")
 		if secret = strings.TrimSpace(out.stdout); out.code != 0 {
 			return errors.New(out.stderr)
 		}
 		return nil
 	})
-	Eventually(u.t, time.Minute, func() error { return contains(u.must("status"), warning) })
-	u.expect(0, warning, "backup", "pins")
+	Eventually(cl.t, time.Minute, func() error { return contains(cl.must("status"), warning) })
+	cl.expect(0, warning, "backup", "pins")
 	change := func(settings map[string]any) { set(settings, "cluster", "secret", secret) }
 	changeSettings(t, stopped, change)
 	for _, p := range c.Peers {
@@ -85,10 +85,10 @@ func (u *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 			reload(t, p, "reloaded", change)
 		}
 	}
-	u.expect(0, "may join", "peers", "add", stopped.ID)
+	cl.expect(0, "may join", "peers", "add", stopped.ID)
 	c.RestartReady(stopped)
-	Eventually(u.t, time.Minute, func() error {
-		if out := u.run("", "backup", "pins"); out.code != 0 ||
+	Eventually(cl.t, time.Minute, func() error {
+		if out := cl.run("", "backup", "pins"); out.code != 0 ||
 			strings.Contains(out.stderr, "warning") {
 			return fmt.Errorf("backup: %+v", out)
 		}
@@ -97,12 +97,12 @@ func (u *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 }
 
 // findsNewToken gives an admin token to the peer that commands use, and takes it away again.
-func (u *commandLine) findsNewToken(t *testing.T, p *Peer) {
+func (cl *commandLine) findsNewToken(t *testing.T, p *Peer) {
 	token := filepath.Join(p.dir, "token")
 	testkit.WriteFile(t, token, adminToken)
 	for _, file := range []string{token, ""} {
 		reload(t, p, "changed=[api.admin_token_file]",
 			func(settings map[string]any) { set(settings, "api", "admin_token_file", file) })
-		u.expect(0, p.Name, "status")
+		cl.expect(0, p.Name, "status")
 	}
 }

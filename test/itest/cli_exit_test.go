@@ -93,10 +93,10 @@ func TestCommandLineFindsPeers(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	u := c.shell()
-	apiOf := func(u *commandLine, args ...string) string {
+	apiOf := func(cl *commandLine, args ...string) string {
 		t.Helper()
 		var o struct{ API string }
-		if err := json.Unmarshal([]byte(u.must(append([]string{"status", "--json"}, args...)...)),
+		if err := json.Unmarshal([]byte(cl.must(append([]string{"status", "--json"}, args...)...)),
 			&o); err != nil {
 			t.Fatal(err)
 		}

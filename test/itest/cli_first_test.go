@@ -19,28 +19,28 @@ import (
 
 // interrupted runs a command, interrupts it while it reads its standard input, and returns its
 // output.
-func (u *commandLine) interrupted(args ...string) output {
-	u.t.Helper()
-	cmd := exec.Command(u.exe, args...)
+func (cl *commandLine) interrupted(args ...string) output {
+	cl.t.Helper()
+	cmd := exec.Command(cl.exe, args...)
 	in, slow := io.Pipe()
 	var stdout, stderr bytes.Buffer
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = u.env, u.dir, &stdout, &stderr
+	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = cl.env, cl.dir, &stdout, &stderr
 	stdin, err := cmd.StdinPipe()
 	if err == nil {
 		err = cmd.Start()
 	}
 	if err != nil {
-		u.t.Fatal(err)
+		cl.t.Fatal(err)
 	}
 	go func() { _, _ = io.Copy(stdin, in) }()
 	chunk := testkit.RandomBytes(1 << 20)
 	for range 8 { // more than all buffers together
 		if _, err := slow.Write(chunk); err != nil {
-			u.t.Fatal(err)
+			cl.t.Fatal(err)
 		}
 	}
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
-		u.t.Fatal(err)
+		cl.t.Fatal(err)
 	}
 	_ = cmd.Wait()
 	slow.Close()

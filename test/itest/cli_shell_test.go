@@ -72,20 +72,20 @@ complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C '
 
 // atATerminal runs a command at a terminal of the type term, with typed input. It returns the
 // screen, and an error if the command fails.
-func (u *commandLine) atATerminal(term, input, command string) (string, error) {
-	u.t.Helper()
+func (cl *commandLine) atATerminal(term, input, command string) (string, error) {
+	cl.t.Helper()
 	line := `"$PROGRAM" ` + command
 	args := []string{"-qec", line, "/dev/null"}
 	if runtime.GOOS != "linux" { // the script of BSD
 		args = []string{"-q", "--", "/dev/null", "sh", "-c", line}
 	}
-	cmd := exec.Command(testkit.Program(u.t, "script", "bsdutils"), args...)
-	cmd.Env, cmd.Dir = append(u.env, "TERM="+term, "PROGRAM="+u.exe), u.dir
+	cmd := exec.Command(testkit.Program(cl.t, "script", "bsdutils"), args...)
+	cmd.Env, cmd.Dir = append(cl.env, "TERM="+term, "PROGRAM="+cl.exe), cl.dir
 	// The pipe stays open, because the script of macOS can pass on its end ahead of the input.
 	keyboard, err := cmd.StdinPipe()
-	testkit.Must(u.t, err)
+	testkit.Must(cl.t, err)
 	_, err = keyboard.Write([]byte(input + "\x04")) // Ctrl-D ends an unexpected prompt
-	testkit.Must(u.t, err)
+	testkit.Must(cl.t, err)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

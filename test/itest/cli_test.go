@@ -56,58 +56,58 @@ type output struct {
 }
 
 // run runs a command with the given standard input.
-func (u *commandLine) run(input string, args ...string) output {
-	u.t.Helper()
-	cmd := exec.Command(u.exe, args...)
-	cmd.Env, cmd.Dir, cmd.Stdin = u.env, u.dir, strings.NewReader(input)
+func (cl *commandLine) run(input string, args ...string) output {
+	cl.t.Helper()
+	cmd := exec.Command(cl.exe, args...)
+	cmd.Env, cmd.Dir, cmd.Stdin = cl.env, cl.dir, strings.NewReader(input)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil && !errors.As(err, new(*exec.ExitError)) {
-		u.t.Fatal(err)
+		cl.t.Fatal(err)
 	}
 	out := output{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 	if strings.Contains(out.stdout+out.stderr, "\x1b") {
-		u.t.Errorf("underlay %v prints escape codes without a terminal: %q %q", args, out.stdout,
+		cl.t.Errorf("underlay %v prints escape codes without a terminal: %q %q", args, out.stdout,
 			out.stderr)
 	}
 	return out
 }
 
 // must runs a command that has to succeed, and returns its standard output.
-func (u *commandLine) must(args ...string) string {
-	u.t.Helper()
-	out := u.run("", args...)
+func (cl *commandLine) must(args ...string) string {
+	cl.t.Helper()
+	out := cl.run("", args...)
 	if out.code != 0 {
-		u.t.Fatalf("underlay %v: exit code %d: %s%s", args, out.code, out.stdout, out.stderr)
+		cl.t.Fatalf("underlay %v: exit code %d: %s%s", args, out.code, out.stdout, out.stderr)
 	}
 	return out.stdout
 }
 
 // say runs a command and adds its output to the transcript.
-func (u *commandLine) say(args ...string) { u.t.Helper(); u.sayTo("", args...) }
+func (cl *commandLine) say(args ...string) { cl.t.Helper(); cl.sayTo("", args...) }
 
 // sayTo is say with a standard input.
-func (u *commandLine) sayTo(input string, args ...string) {
-	u.t.Helper()
-	out := u.run(input, args...)
-	fmt.Fprintf(&u.transcript, "$ underlay %s\n%s", strings.Join(args, " "), out.stdout)
+func (cl *commandLine) sayTo(input string, args ...string) {
+	cl.t.Helper()
+	out := cl.run(input, args...)
+	fmt.Fprintf(&cl.transcript, "$ underlay %s\n%s", strings.Join(args, " "), out.stdout)
 	for line := range strings.Lines(out.stderr) {
-		u.transcript.WriteString("! " + line)
+		cl.transcript.WriteString("! " + line)
 	}
 	if out.code != 0 {
-		fmt.Fprintf(&u.transcript, "exit code %d\n", out.code)
+		fmt.Fprintf(&cl.transcript, "exit code %d\n", out.code)
 	}
-	u.transcript.WriteByte('\n')
+	cl.transcript.WriteByte('\n')
 }
 
 // masks replace the parts of transcripts that change from run to run.
-func (u *commandLine) masks() []struct{ pattern, with string } {
+func (cl *commandLine) masks() []struct{ pattern, with string } {
 	return []struct{ pattern, with string }{
 		{`  +`, "  "}, // the columns
-		{regexp.QuoteMeta(u.dir), "DIR"},
+		{regexp.QuoteMeta(cl.dir), "DIR"},
 		{`12D3Koo\w{45}`, "PEER"},
 		{`"version":"[^"]+"`, `"version":"VERSION"`},
-		{regexp.QuoteMeta(strings.TrimSpace(u.must("version", "-q"))), "VERSION"},
+		{regexp.QuoteMeta(strings.TrimSpace(cl.must("version", "-q"))), "VERSION"},
 		{`127\.0\.0\.1[:/](tcp/|udp/)?\d+`, "ADDRESS"},
 		{`\d{4}-\d\d-\d\d[T ][\d:.]+Z?`, "TIME"},
 		{`\b(\d+[smhd]) ago`, "AGE"},
@@ -131,22 +131,22 @@ func (u *commandLine) masks() []struct{ pattern, with string } {
 }
 
 // compare compares the transcript with a file in testdata/cli.
-func (u *commandLine) compare(name string) {
-	u.t.Helper()
-	got := u.transcript.String()
-	for _, m := range u.masks() {
+func (cl *commandLine) compare(name string) {
+	cl.t.Helper()
+	got := cl.transcript.String()
+	for _, m := range cl.masks() {
 		got = regexp.MustCompile(m.pattern).ReplaceAllString(got, m.with)
 	}
 	file := filepath.Join("testdata", "cli", name+".txt")
 	if *updateTranscripts {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			u.t.Fatal(err)
+			cl.t.Fatal(err)
 		}
 	}
-	want := testkit.ReadFile(u.t, file)
+	want := testkit.ReadFile(cl.t, file)
 	if got != string(want) {
-		u.t.Errorf("%s differs; if it should: go test ./test/itest -run %s -update\n%s", file, u.t.Name(),
-			difference(string(want), got))
+		cl.t.Errorf("%s differs; if it should: go test ./test/itest -run %s -update\n%s", file,
+			cl.t.Name(), difference(string(want), got))
 	}
 }
 
@@ -168,9 +168,9 @@ func difference(want, got string) string {
 }
 
 // files creates files to add.
-func (u *commandLine) files() {
-	u.t.Helper()
-	testkit.WriteTree(u.t, u.dir, map[string]string{"site/index.html": "<h1>hello</h1>\n",
+func (cl *commandLine) files() {
+	cl.t.Helper()
+	testkit.WriteTree(cl.t, cl.dir, map[string]string{"site/index.html": "<h1>hello</h1>\n",
 		"site/img/dot": "dot\n", "site/.hidden": "hidden\n", "note": "a note\n"})
 }
 
@@ -210,25 +210,25 @@ func TestCommandLinePins(t *testing.T) {
 }
 
 // namesAndOtherForms checks that names, and CIDs in the other version, find the pin of a folder.
-func (u *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
+func (cl *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
 	v1, _ := parse.OtherCIDVersion(cid.MustParse(v0))
 	for _, form := range []string{"my site", v1.String(), "https://" + v1.String() + ".ipfs.a.org/"} {
-		u.must("pin", "add", "--name=my site", v0)
-		u.must("pin", "add", "my site") // keeps the name
-		u.must("ls", form)
+		cl.must("pin", "add", "--name=my site", v0)
+		cl.must("pin", "add", "my site") // keeps the name
+		cl.must("ls", form)
 		for _, command := range [][]string{{"status"}, {"pin", "ls"}, {"pin", "recover"}, {"pin", "rm"}} {
-			if got := u.must(append(command, "-q", form)...); !strings.HasPrefix(got, v0) {
+			if got := cl.must(append(command, "-q", form)...); !strings.HasPrefix(got, v0) {
 				t.Errorf("%v %s: got %q, want %s", command, form, got, v0)
 			}
 		}
 	}
-	u.must("pin", "add", "--name=twice", v0, v1.String())
-	if got := u.run("", "pin", "rm", "twice"); got.code != 2 || !strings.Contains(got.stderr, v0) {
+	cl.must("pin", "add", "--name=twice", v0, v1.String())
+	if got := cl.run("", "pin", "rm", "twice"); got.code != 2 || !strings.Contains(got.stderr, v0) {
 		t.Errorf("pin rm of a name with two pins: %+v", got)
 	}
-	u.must("pin", "rm", "--wait", "--timeout=30s", v0)
-	u.run(v0+"\n", "pin", "rm", "-") // repeats the request
-	if got := u.must("pin", "ls", "-q", "twice"); got != v1.String()+"\n" {
+	cl.must("pin", "rm", "--wait", "--timeout=30s", v0)
+	cl.run(v0+"\n", "pin", "rm", "-") // repeats the request
+	if got := cl.must("pin", "ls", "-q", "twice"); got != v1.String()+"\n" {
 		t.Errorf("after pin rm of version 0: got %q, want the pin of version 1", got)
 	}
 }

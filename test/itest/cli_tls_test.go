@@ -158,8 +158,8 @@ func startTLS(t *testing.T, flags ...string) string {
 }
 
 // healthy returns nil if `underlay health` succeeds.
-func healthy(u *commandLine, flags ...string) error {
-	if out := u.run("", append(flags, "health")...); out.code != 0 {
+func healthy(cl *commandLine, flags ...string) error {
+	if out := cl.run("", append(flags, "health")...); out.code != 0 {
 		return fmt.Errorf("underlay health: exit code %d: %s", out.code, out.stderr)
 	}
 	return nil

@@ -139,7 +139,7 @@ func TestCloudflare(t *testing.T) {
 }
 
 // expectFindings runs "cdn check" through each set of rules, and without a cache.
-func (e *edge) expectFindings(u *commandLine, gateway string) {
+func (e *edge) expectFindings(cl *commandLine, gateway string) {
 	var checking sync.WaitGroup
 	for url, want := range map[string]string{
 		e.url[keepEverything]: "html formats errors browsers names",
@@ -148,21 +148,21 @@ func (e *edge) expectFindings(u *commandLine, gateway string) {
 		gateway:               "files",
 	} {
 		checking.Go(func() {
-			out := u.run("", "cdn", "check", "-q", url)
+			out := cl.run("", "cdn", "check", "-q", url)
 			if got := strings.Join(strings.Fields(out.stdout), " "); got != want || out.code != 1 {
 				e.t.Errorf("cdn check: %+v, want exit code 1 and %q", out, want)
 			}
 		})
 	}
-	out := u.run("", "cdn", "check", "--purge", e.url[asDocumented])
+	out := cl.run("", "cdn", "check", "--purge", e.url[asDocumented])
 	checking.Wait()
 	if out.code != 0 || strings.Count("\n"+out.stdout, "\nok ") != 8 {
 		e.t.Errorf("cdn check with the documented rules: %+v", out)
 	}
-	if left := u.must("deny", "ls"); strings.Contains(left, "a check") {
+	if left := cl.must("deny", "ls"); strings.Contains(left, "a check") {
 		e.t.Errorf("the check has left its rule: %s", left)
 	}
-	u.expect(0, "skipped names: ", "cdn", "check", e.url[asDocumented], "doc")
-	u.expect(4, "cannot reach the gateway", "cdn", "check", "http://"+freeAddress(e.t))
-	u.expect(2, "without a path", "cdn", "check", gateway+"/ipfs/")
+	cl.expect(0, "skipped names: ", "cdn", "check", e.url[asDocumented], "doc")
+	cl.expect(4, "cannot reach the gateway", "cdn", "check", "http://"+freeAddress(e.t))
+	cl.expect(2, "without a path", "cdn", "check", gateway+"/ipfs/")
 }

@@ -136,10 +136,10 @@ func denyReportedPage(t *testing.T, c *Cluster, run func(...string) string) {
 }
 
 // denyPublishedPage checks what the commands say about the rules and hosts of a published name.
-func denyPublishedPage(t *testing.T, c *Cluster, u *commandLine) {
-	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop",
+func denyPublishedPage(t *testing.T, c *Cluster, cl *commandLine) {
+	testkit.WriteTree(t, cl.dir, map[string]string{"shop/index.html": "shop",
 		"shop/a/index.html": "a"})
-	u.must("publish", "shop")
+	cl.must("publish", "shop")
 	const page, absent = "https://shop.test/a/",
 		"/ipfs/bafybeigdyrzt5sfp7udm7hu76uh7y26nf3efuylqabf3oclgtqy55fbzdi/a"
 	for _, step := range []struct {
@@ -165,14 +165,14 @@ func denyPublishedPage(t *testing.T, c *Cluster, u *commandLine) {
 		{"deny rm --content " + page, "the rule /ipns/", 0, 410},
 		{"deny rm shop.test", "", 0, 200},
 	} {
-		out := u.run("", append(strings.Fields(step.args), "-q")...)
+		out := cl.run("", append(strings.Fields(step.args), "-q")...)
 		if out.code != step.code || !strings.Contains(out.stderr, step.warning) ||
 			step.warning == "" && out.stderr != "" {
 			t.Errorf("%s: %+v, want exit code %d and %q", step.args, out, step.code, step.warning)
 		}
 		c.awaitGateways("/ipns/shop/a/", step.status)
 	}
-	if out := u.must("deny", "ls"); !strings.Contains(out, "NAME\n") ||
+	if out := cl.must("deny", "ls"); !strings.Contains(out, "NAME\n") ||
 		strings.Count(out, " shop\n") != 2 {
 		t.Errorf("deny ls: %s, want the label in a last column", out)
 	}

@@ -33,9 +33,9 @@ type inventory struct {
 
 // newInventory makes only the accounts. The site must have an admin token.
 func newInventory(s *site) *inventory {
-	e := &inventory{site: s, tokens: map[string]string{"": s.token}, keys: map[string]api.S3Key{}}
-	e.fillAccounts()
-	return e
+	inv := &inventory{site: s, tokens: map[string]string{"": s.token}, keys: map[string]api.S3Key{}}
+	inv.fillAccounts()
+	return inv
 }
 
 // fillInventory fills a cluster through every resource.
@@ -50,109 +50,110 @@ func fillInventory(s *site) *inventory {
 }
 
 // as returns a client of an account. Accounts use different peers.
-func (e *inventory) as(account string) *Peer {
-	peers := e.running()
-	return peers[len(account)%len(peers)].As(e.tokens[account])
+func (inv *inventory) as(account string) *Peer {
+	peers := inv.running()
+	return peers[len(account)%len(peers)].As(inv.tokens[account])
 }
 
-func (e *inventory) fillAccounts() {
-	p := e.as("")
-	e.must(p.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on":true}`), ""))
+func (inv *inventory) fillAccounts() {
+	p := inv.as("")
+	inv.must(p.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on":true}`), ""))
 	for _, account := range []string{"anna", "bob", scribe} {
 		var made struct{ Token string }
-		p.postFor(e.t, "/access/tokens", fmt.Sprintf(`{"name":"of-%s","for":%[1]q,`+
+		p.postFor(inv.t, "/access/tokens", fmt.Sprintf(`{"name":"of-%s","for":%[1]q,`+
 			`"scopes":["add","pin"]}`, account), &made)
 		var key api.S3Key
-		p.postFor(e.t, "/access/s3keys", fmt.Sprintf(`{"for":%q}`, account), &key)
-		e.tokens[account], e.keys[account] = made.Token, key
+		p.postFor(inv.t, "/access/s3keys", fmt.Sprintf(`{"for":%q}`, account), &key)
+		inv.tokens[account], inv.keys[account] = made.Token, key
 	}
-	e.must(p.send(http.MethodPut, "/access/accounts/anna",
+	inv.must(p.send(http.MethodPut, "/access/accounts/anna",
 		strings.NewReader(`{"max_pins":500,"max_bytes":900000000}`), ""))
-	e.must(p.post("/access/users", `{"name":"carl","password":"correct horse","scopes":["read"]}`))
-	e.must(p.RPC("config", "Import.UnixFSRawLeaves", "true", "json=true"))
-	e.addQueries("", "rpc config?arg=Import.UnixFSRawLeaves")
+	inv.must(p.post("/access/users", `{"name":"carl","password":"correct horse","scopes":["read"]}`))
+	inv.must(p.RPC("config", "Import.UnixFSRawLeaves", "true", "json=true"))
+	inv.addQueries("", "rpc config?arg=Import.UnixFSRawLeaves")
 	for _, account := range []string{"anna", "bob"} {
-		e.addQueries(account, "rest /access/self", "rest /allocations", "rest /names", "rpc key/list",
+		inv.addQueries(account, "rest /access/self", "rest /allocations", "rest /names", "rpc key/list",
 			"rpc files/stat?arg=/", "psa /pins?"+anyStatus, "s3 /")
 	}
 }
 
-func (e *inventory) fillPins() {
-	admin, anna, bob := e.as(""), e.as("anna"), e.as("bob")
-	e.large = admin.mustAdd(e.t, testkit.RandomBytes(1500_000), "cid-version=1&chunker=size-100000")
-	old := anna.mustAdd(e.t, testkit.RandomBytes(300_000), "cid-version=0&raw-leaves=false")
-	e.must(bob.RPC("pin/add", old, "name=bob's name for it"))
-	e.must(admin.RPC("pin/add", old))
-	leaf := anna.mustAdd(e.t, []byte("kept only by a link in dag-cbor"), "pin=false")
-	e.must(anna.putDAG("pin=true", fmt.Sprintf(`{"to":{"/":%q},"n":1}`, leaf)))
+func (inv *inventory) fillPins() {
+	admin, anna, bob := inv.as(""), inv.as("anna"), inv.as("bob")
+	inv.large = admin.mustAdd(inv.t, testkit.RandomBytes(1500_000),
+		"cid-version=1&chunker=size-100000")
+	old := anna.mustAdd(inv.t, testkit.RandomBytes(300_000), "cid-version=0&raw-leaves=false")
+	inv.must(bob.RPC("pin/add", old, "name=bob's name for it"))
+	inv.must(admin.RPC("pin/add", old))
+	leaf := anna.mustAdd(inv.t, []byte("kept only by a link in dag-cbor"), "pin=false")
+	inv.must(anna.putDAG("pin=true", fmt.Sprintf(`{"to":{"/":%q},"n":1}`, leaf)))
 	direct, err := admin.putDAG("", fmt.Sprintf(`{"absent":{"/":%q}}`, missingCIDOf("below")))
-	e.must(nil, err)
-	e.must(admin.RPC("pin/add", direct, "recursive=false"))
+	inv.must(nil, err)
+	inv.must(admin.RPC("pin/add", direct, "recursive=false"))
 	inline := InlineCID("inline")
-	e.must(bob.RPC("pin/add", inline))
-	expiring := admin.mustAdd(e.t, []byte("expires"), "pin=false")
-	e.must(admin.Do(http.MethodPost, "/pins/"+expiring+"?expire-in=48h&name=brief&meta-k=v"))
-	requested := bob.mustAdd(e.t, []byte("a pinning request"), "pin=false")
-	e.must(bob.RequestPin(requested, "requested"))
-	denied := admin.mustAdd(e.t, []byte("denied"), "")
-	e.must(admin.post("/deny", `{"rule":"/ipfs/`+denied+`","status":451,"reason":"a court"}`))
-	for _, cid := range []string{e.large, old, leaf, inline, expiring, requested, denied} {
-		e.addQueries("", "gateway /ipfs/"+cid)
+	inv.must(bob.RPC("pin/add", inline))
+	expiring := admin.mustAdd(inv.t, []byte("expires"), "pin=false")
+	inv.must(admin.Do(http.MethodPost, "/pins/"+expiring+"?expire-in=48h&name=brief&meta-k=v"))
+	requested := bob.mustAdd(inv.t, []byte("a pinning request"), "pin=false")
+	inv.must(bob.RequestPin(requested, "requested"))
+	denied := admin.mustAdd(inv.t, []byte("denied"), "")
+	inv.must(admin.post("/deny", `{"rule":"/ipfs/`+denied+`","status":451,"reason":"a court"}`))
+	for _, cid := range []string{inv.large, old, leaf, inline, expiring, requested, denied} {
+		inv.addQueries("", "gateway /ipfs/"+cid)
 	}
 }
 
-func (e *inventory) fillFilesAndKeys() {
+func (inv *inventory) fillFilesAndKeys() {
 	for _, account := range []string{"", "anna", "bob"} {
-		p := e.as(account)
-		e.must(nil, p.WriteFile("/docs/large", testkit.RandomBytes(400_000)))
-		e.must(nil, p.WriteFile("/note", []byte("a note of "+account)))
-		e.addQueries(account, "rpc files/read?arg=/docs/large", "rpc files/read?arg=/note",
+		p := inv.as(account)
+		inv.must(nil, p.WriteFile("/docs/large", testkit.RandomBytes(400_000)))
+		inv.must(nil, p.WriteFile("/note", []byte("a note of "+account)))
+		inv.addQueries(account, "rpc files/read?arg=/docs/large", "rpc files/read?arg=/note",
 			"rpc files/ls?long=true&arg=/docs")
 
 		name := "key-" + account
 		answer, err := p.RPC("key/gen", name)
-		e.must(nil, err)
+		inv.must(nil, err)
 		var key struct{ ID string }
-		e.must(nil, json.Unmarshal([]byte(answer), &key))
+		inv.must(nil, json.Unmarshal([]byte(answer), &key))
 		for _, text := range []string{"first", "second"} {
-			cid := p.mustAdd(e.t, []byte(text+" of "+name), "")
-			e.must(p.RPC("name/publish", cid, "key="+name, "allow-offline=true"))
+			cid := p.mustAdd(inv.t, []byte(text+" of "+name), "")
+			inv.must(p.RPC("name/publish", cid, "key="+name, "allow-offline=true"))
 		}
-		e.addQueries(account, "rpc name/resolve?arg="+key.ID, "gateway /ipns/"+key.ID)
+		inv.addQueries(account, "rpc name/resolve?arg="+key.ID, "gateway /ipns/"+key.ID)
 	}
-	e.addQueries("", "sign key-")
+	inv.addQueries("", "sign key-")
 }
 
-func (e *inventory) fillNames() {
-	anna := e.as("anna")
+func (inv *inventory) fillNames() {
+	anna := inv.as("anna")
 	publish := func(label, text, more string) {
 		cid, err := anna.AddTree(map[string][]byte{"index.html": []byte(text)})
-		e.must(nil, err)
-		e.must(anna.post("/names/"+label, fmt.Sprintf(`{"cid":%q%s}`, cid, more)))
-		e.must(anna.RPC("pin/rm", cid)) // only the name keeps it
-		e.addQueries("", "gateway /ipfs/"+cid+"/")
+		inv.must(nil, err)
+		inv.must(anna.post("/names/"+label, fmt.Sprintf(`{"cid":%q%s}`, cid, more)))
+		inv.must(anna.RPC("pin/rm", cid)) // only the name keeps it
+		inv.addQueries("", "gateway /ipfs/"+cid+"/")
 	}
 	publish("shop", "an earlier version", "")
 	publish("shop", "the current version", `,"title":"Shop"`)
 	publish("shop", "a preview", `,"preview":true`)
 	publish("closed", "a name that is down", "")
-	e.must(anna.post("/names/closed", `{"gone":true}`))
-	e.must(anna.post("/lists/archive", `{"label":"shop"}`))
-	e.addQueries("anna", "rest /lists", "gateway /ipns/archive/pins.jsonl")
+	inv.must(anna.post("/names/closed", `{"gone":true}`))
+	inv.must(anna.post("/lists/archive", `{"label":"shop"}`))
+	inv.addQueries("anna", "rest /lists", "gateway /ipns/archive/pins.jsonl")
 	for _, label := range []string{"shop", "closed"} {
 		var name api.Name
-		e.must(nil, anna.get("/names/"+label, &name))
-		e.addQueries("anna", "rest /names/"+label+"/history", "gateway /ipns/"+name.IPNS+"/")
+		inv.must(nil, anna.get("/names/"+label, &name))
+		inv.addQueries("anna", "rest /names/"+label+"/history", "gateway /ipns/"+name.IPNS+"/")
 	}
 }
 
 // fillMirrors mirrors a file in several pieces. Only the mirror keeps it.
-func (e *inventory) fillMirrors() {
-	anna := e.as("anna")
-	cid := anna.mustAdd(e.t, testkit.RandomBytes(150_000), "chunker=size-50000")
-	e.must(anna.post("/mirrors", `{"name":"art","source":"`+cid+
+func (inv *inventory) fillMirrors() {
+	anna := inv.as("anna")
+	cid := anna.mustAdd(inv.t, testkit.RandomBytes(150_000), "chunker=size-50000")
+	inv.must(anna.post("/mirrors", `{"name":"art","source":"`+cid+
 		`","max":"1MB","part":"2/3","every":"1d"}`))
-	Eventually(e.t, time.Minute, func() error {
+	Eventually(inv.t, time.Minute, func() error {
 		var m api.Mirror
 		if err := anna.get("/mirrors/art", &m); err != nil || m.State != api.MirrorComplete ||
 			m.Held.Pieces < 3 {
@@ -160,18 +161,18 @@ func (e *inventory) fillMirrors() {
 		}
 		return nil
 	})
-	e.must(anna.RPC("pin/rm", cid))
-	e.addQueries("anna", "rest /mirrors", "gateway /ipfs/"+cid)
+	inv.must(anna.RPC("pin/rm", cid))
+	inv.addQueries("anna", "rest /mirrors", "gateway /ipfs/"+cid)
 }
 
-func (e *inventory) fillBuckets() {
+func (inv *inventory) fillBuckets() {
 	const versioned = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 	for account, kind := range map[string]string{"anna": api.OnIPFS, "bob": api.Private} {
 		put := func(path string, body []byte, headers ...string) storedResponse {
-			return e.mustS3(account, "PUT /"+account+path, body, headers...)
+			return inv.mustS3(account, "PUT /"+account+path, body, headers...)
 		}
 		put("", nil, "X-Amz-Bucket-Object-Lock-Enabled: true")
-		e.must(e.as("").post("/buckets/"+account+"/kind", `{"kind":"`+kind+`"}`))
+		inv.must(inv.as("").post("/buckets/"+account+"/kind", `{"kind":"`+kind+`"}`))
 		put("?versioning", []byte(versioned))
 		until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		for _, object := range [][]string{
@@ -183,24 +184,24 @@ func (e *inventory) fillBuckets() {
 			made := put("/"+object[0], testkit.RandomBytes(100_000), object[1:]...)
 			version := "s3 /" + account + "/" + object[0] + "?versionId=" +
 				made.header.Get("X-Amz-Version-Id")
-			e.addQueries(account, version, version+"&tagging")
+			inv.addQueries(account, version, version+"&tagging")
 		}
 		put("/empty", nil)
 		put("/large", testkit.RandomBytes(1200_000))
-		e.mustS3(account, "DELETE /"+account+"/deleted", nil)
-		begun := e.mustS3(account, "POST /"+account+"/unfinished?uploads", nil)
+		inv.mustS3(account, "DELETE /"+account+"/deleted", nil)
+		begun := inv.mustS3(account, "POST /"+account+"/unfinished?uploads", nil)
 		upload := "/unfinished?uploadId=" + regexp.MustCompile(`<UploadId>(.*?)<`).
 			FindStringSubmatch(begun.body)[1]
 		part := testkit.RandomBytes(200_000)
 		etag := put(upload+"&partNumber=1", part).header.Get("ETag")
-		e.uploads = append(e.uploads, unfinishedUpload{account, "/" + account + upload, etag, part})
+		inv.uploads = append(inv.uploads, unfinishedUpload{account, "/" + account + upload, etag, part})
 		for _, path := range []string{"?versions", "?uploads", "?object-lock", "?versioning", "/large",
 			"/empty", "/deleted", upload} {
-			e.addQueries(account, "s3 /"+account+path)
+			inv.addQueries(account, "s3 /"+account+path)
 		}
-		e.addQueries("", "rest /buckets/"+account)
+		inv.addQueries("", "rest /buckets/"+account)
 	}
-	e.addQueries("anna", "s3 /bob/doc") // stays refused
+	inv.addQueries("anna", "s3 /bob/doc") // stays refused
 }
 
 // unfinishedUpload is a multipart upload with one part.
@@ -210,22 +211,23 @@ type unfinishedUpload struct {
 }
 
 // finishUploads completes the multipart uploads, which is the only way to read their bytes.
-func (e *inventory) finishUploads() {
-	for _, u := range e.uploads {
-		e.mustS3(u.account, "POST "+u.path, fmt.Appendf(nil, "<CompleteMultipartUpload><Part>"+
+func (inv *inventory) finishUploads() {
+	for _, u := range inv.uploads {
+		inv.mustS3(u.account, "POST "+u.path, fmt.Appendf(nil, "<CompleteMultipartUpload><Part>"+
 			"<PartNumber>1</PartNumber><ETag>%s</ETag></Part></CompleteMultipartUpload>", u.etag))
 		object, _, _ := strings.Cut(u.path, "?")
-		if got := e.mustS3(u.account, "GET "+object, nil); got.body != string(u.part) {
-			e.t.Errorf("%s has other bytes than its part", object)
+		if got := inv.mustS3(u.account, "GET "+object, nil); got.body != string(u.part) {
+			inv.t.Errorf("%s has other bytes than its part", object)
 		}
 	}
 }
 
-func (e *inventory) mustS3(account, request string, body []byte, headers ...string) storedResponse {
-	e.t.Helper()
-	answer, err := e.as(account).signedS3(e.keys[account], request, body, headers...)
+func (inv *inventory) mustS3(account, request string, body []byte,
+	headers ...string) storedResponse {
+	inv.t.Helper()
+	answer, err := inv.as(account).signedS3(inv.keys[account], request, body, headers...)
 	if err != nil || answer.status >= http.StatusMultipleChoices {
-		e.t.Fatalf("%s: status %d, %v: %s", request, answer.status, err, answer.body)
+		inv.t.Fatalf("%s: status %d, %v: %s", request, answer.status, err, answer.body)
 	}
 	return answer
 }

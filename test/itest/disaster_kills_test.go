@@ -32,12 +32,12 @@ type killPoint struct {
 	quick string // the destination with which `make check` has this moment
 }
 
-func (m killPoint) String() string {
-	when := fmt.Sprintf("%d%% of the pins", m.pins)
-	if m.request != "" {
-		when = fmt.Sprint(map[bool]string{false: "before ", true: "after "}[m.after], m.request, m.nth)
+func (p killPoint) String() string {
+	when := fmt.Sprintf("%d%% of the pins", p.pins)
+	if p.request != "" {
+		when = fmt.Sprint(map[bool]string{false: "before ", true: "after "}[p.after], p.request, p.nth)
 	}
-	return fmt.Sprintf("%s, leader: %t, stays dead: %t", when, m.leads, m.dead)
+	return fmt.Sprintf("%s, leader: %t, stays dead: %t", when, p.leads, p.dead)
 }
 
 // killings are the jobs, each with ten moments.
@@ -89,7 +89,7 @@ func TestKillsDuringBackupJobs(t *testing.T) {
 	for job, row := range killings {
 		for kind, open := range destinations {
 			killPoints := slices.DeleteFunc(slices.Clone(row.killPoints),
-				func(m killPoint) bool { return m.quick != kind && !testkit.FaultMode() })
+				func(p killPoint) bool { return p.quick != kind && !testkit.FaultMode() })
 			if len(killPoints) == 0 {
 				continue
 			}
@@ -103,27 +103,27 @@ func TestKillsDuringBackupJobs(t *testing.T) {
 }
 
 // choose returns the peer to kill at a moment.
-func (s *site) choose(m killPoint) *Peer {
+func (s *site) choose(p killPoint) *Peer {
 	s.t.Helper()
-	s.t.Log(m)
+	s.t.Log(p)
 	s.awaitMembers()
-	if m.leads {
+	if p.leads {
 		return s.Leader()
 	}
 	return s.Others(s.Leader())[0]
 }
 
 // chooseWriter returns the peer that continues the backups, once it has the role for a moment.
-func (s *site) chooseWriter(m killPoint) *Peer {
+func (s *site) chooseWriter(p killPoint) *Peer {
 	s.t.Helper()
-	for chosen := s.choose(m); ; chosen = s.Leader() {
+	for chosen := s.choose(p); ; chosen = s.Leader() {
 		last := s.byID(s.backUp(chosen).Peer)
-		if (last == s.Leader()) == m.leads {
+		if (last == s.Leader()) == p.leads {
 			return last
 		}
 		s.Stop(last) // if it is the leader, it comes back as a follower
 		s.AwaitReady(s.running()...)
-		if m.leads {
+		if p.leads {
 			s.backUp(s.Leader())
 		}
 		s.RestartReady(last)
@@ -133,20 +133,20 @@ func (s *site) chooseWriter(m killPoint) *Peer {
 
 // killAt calls start, and kills a peer at a moment. reached reports whether a moment without a
 // visible request has come.
-func (s *site) killAt(m killPoint, victim *Peer, d *destination, start func(),
+func (s *site) killAt(p killPoint, victim *Peer, d *destination, start func(),
 	reached func() bool) {
 	s.t.Helper()
-	method, dir, _ := strings.Cut(m.request, " ")
+	method, dir, _ := strings.Cut(p.request, " ")
 	switch pid := victim.PID; {
-	case d.isBucket() && m.request != "":
+	case d.isBucket() && p.request != "":
 		var requests atomic.Int64
 		var killed atomic.Bool
 		d.intercept.Store(new(func(how, name string, forward func()) {
-			if how != method || !strings.HasPrefix(name, dir) || requests.Add(1) != int64(m.nth) {
+			if how != method || !strings.HasPrefix(name, dir) || requests.Add(1) != int64(p.nth) {
 				forward()
 				return
 			}
-			if m.after {
+			if p.after {
 				forward()
 			}
 			killed.Store(syscall.Kill(pid, syscall.SIGKILL) == nil)
@@ -157,18 +157,18 @@ func (s *site) killAt(m killPoint, victim *Peer, d *destination, start func(),
 		before := d.files(dir)
 		reached = func() bool {
 			return len(slices.DeleteFunc(d.added(dir, before),
-				func(name string) bool { return m.after && strings.HasSuffix(name, ".part") })) >= m.nth
+				func(name string) bool { return p.after && strings.HasSuffix(name, ".part") })) >= p.nth
 		}
 	case method == http.MethodDelete:
 		before := len(d.files(dir))
-		reached = func() bool { return before-len(d.files(dir)) >= m.nth }
+		reached = func() bool { return before-len(d.files(dir)) >= p.nth }
 	}
 	start()
 	polls := time.NewTicker(time.Millisecond) // Eventually would miss most moments
 	defer polls.Stop()
 	for began := time.Now(); !reached(); <-polls.C {
 		if time.Since(began) > requestTimeout {
-			s.t.Fatalf("the moment %v has not come", m)
+			s.t.Fatalf("the moment %v has not come", p)
 		}
 	}
 	s.KillAll(victim)
@@ -186,13 +186,13 @@ func (p *Peer) runs(kind, other string) bool {
 // interrupt runs a command through one peer, and kills the writer at a moment. The command must
 // succeed all the same. An inspector checks the destination as the kill has left it. interrupt
 // returns the lists that it had then.
-func (s *site) interrupt(m killPoint, writer *Peer, d *destination, inspector *site,
+func (s *site) interrupt(p killPoint, writer *Peer, d *destination, inspector *site,
 	command ...string) (lists map[string]int64) {
 	s.t.Helper()
 	other := s.Others(writer)[0]
 	last := s.awaitFilled(other).Job.ID
 	var wait func() output
-	s.killAt(m, writer, d, func() { wait = s.user(other).start(command...) },
+	s.killAt(p, writer, d, func() { wait = s.user(other).start(command...) },
 		func() bool { return other.runs(command[len(command)-1], last) })
 	lists = d.files("lists")
 	inspect := func() api.BackupJob {
@@ -205,13 +205,13 @@ func (s *site) interrupt(m killPoint, writer *Peer, d *destination, inspector *s
 			s.t.Errorf("after the kill the destination is damaged: %+v", found.Problems)
 		}
 	}
-	if !m.dead {
+	if !p.dead {
 		s.Restart(writer)
 	}
 	if out := wait(); out.code != 0 {
 		s.t.Fatalf("%v after the kill: %+v", command, out)
 	}
-	if m.dead {
+	if p.dead {
 		s.Restart(writer)
 	}
 	s.AwaitReady(s.Peers...)

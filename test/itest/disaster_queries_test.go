@@ -17,9 +17,9 @@ type query struct{ account, request string }
 // queryResults has the result of each query.
 type queryResults map[query]string
 
-func (e *inventory) addQueries(account string, requests ...string) {
+func (inv *inventory) addQueries(account string, requests ...string) {
 	for _, request := range requests {
-		e.queries = append(e.queries, query{account, request})
+		inv.queries = append(inv.queries, query{account, request})
 	}
 }
 
@@ -29,11 +29,11 @@ var localParts = regexp.MustCompile(`127\.0\.0\.1:\d+|"(allocations|delegates)":
 	`"state":"(refreshing|complete)","refreshed":"[^"]*"`) // a restore refreshes each mirror
 
 // runQuery returns a peer's response, in a form that is the same for all peers of all clusters.
-func (e *inventory) runQuery(p *Peer, q query) (string, error) {
+func (inv *inventory) runQuery(p *Peer, q query) (string, error) {
 	api, path, _ := strings.Cut(q.request, " ")
 	var a storedResponse
 	var err error
-	switch token := e.tokens[q.account]; api {
+	switch token := inv.tokens[q.account]; api {
 	case "rest":
 		a.status, a.body, err = p.tryBody(http.MethodGet, path, token)
 	case "rpc":
@@ -43,7 +43,7 @@ func (e *inventory) runQuery(p *Peer, q query) (string, error) {
 	case "gateway":
 		a.status, a.body, err = p.tryBody(http.MethodGet, p.Gateway+path, "")
 	case "s3":
-		a, err = p.signedS3(e.keys[q.account], "GET "+path, nil)
+		a, err = p.signedS3(inv.keys[q.account], "GET "+path, nil)
 	case "sign": // an Ed25519 key always gives the same signature
 		var signature []byte
 		signature, err = p.As(token).Upload("key/sign?key="+path, []byte("text"))
@@ -64,49 +64,49 @@ func (e *inventory) runQuery(p *Peer, q query) (string, error) {
 
 // record returns the responses of the cluster. It adds queries about the claims and all bytes of
 // each pin.
-func (e *inventory) record() queryResults {
-	e.t.Helper()
-	p := e.Peers[0]
-	e.awaitHeld()
+func (inv *inventory) record() queryResults {
+	inv.t.Helper()
+	p := inv.Peers[0]
+	inv.awaitHeld()
 	pins, err := p.Allocations()
-	e.must(nil, err)
+	inv.must(nil, err)
 	for cid, pin := range pins {
 		bytes := "rpc dag/export?arg="
 		if strings.Contains(pin, `"mode":"direct"`) {
 			bytes = "rpc block/get?arg="
 		}
-		e.addQueries("", bytes+cid, "rest /allocations/"+cid, "rest /pins/"+cid+"/claims")
+		inv.addQueries("", bytes+cid, "rest /allocations/"+cid, "rest /pins/"+cid+"/claims")
 	}
-	e.addQueries("", "rest /deny", "rest /names", "rest /history/names", "rest /access/tenants",
+	inv.addQueries("", "rest /deny", "rest /names", "rest /history/names", "rest /access/tenants",
 		"rest /access/users", "rpc key/list", "rpc files/stat?arg=/", "psa /pins?"+anyStatus)
 	// The denied pin, the name that is down, two deleted objects and the bucket of another account.
 	const refusals = 5
 	var refused []string
 	all := make(queryResults)
-	for _, q := range e.queries {
-		all[q], err = e.runQuery(p, q)
-		e.must(nil, err)
+	for _, q := range inv.queries {
+		all[q], err = inv.runQuery(p, q)
+		inv.must(nil, err)
 		if !strings.HasPrefix(all[q], "200") {
 			refused = append(refused, fmt.Sprintf("%s: %.3s", q.request, all[q]))
 		}
 	}
 	if len(refused) != refusals {
-		e.t.Errorf("want %d refusals, got %q", refusals, refused)
+		inv.t.Errorf("want %d refusals, got %q", refusals, refused)
 	}
 	return all
 }
 
 // expect runs each query in want once. The peers take turns, beginning at index first.
-func (e *inventory) expect(when string, want queryResults, first int) {
-	e.t.Helper()
-	peers := e.running()
-	for i, q := range e.queries {
+func (inv *inventory) expect(when string, want queryResults, first int) {
+	inv.t.Helper()
+	peers := inv.running()
+	for i, q := range inv.queries {
 		p := peers[(first+i)%len(peers)]
 		if want[q] == "" {
 			continue
 		}
-		if got, err := e.runQuery(p, q); err != nil || got != want[q] {
-			e.t.Errorf("%s, %s answers %q of %q with %v\n%s\nwant\n%s", when, p.Name, q.request,
+		if got, err := inv.runQuery(p, q); err != nil || got != want[q] {
+			inv.t.Errorf("%s, %s answers %q of %q with %v\n%s\nwant\n%s", when, p.Name, q.request,
 				q.account, err, got, want[q])
 		}
 	}

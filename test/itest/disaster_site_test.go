@@ -129,28 +129,28 @@ func (s *site) user(p *Peer, variables ...string) *commandLine {
 }
 
 // start runs a command in the background. wait returns its result.
-func (u *commandLine) start(args ...string) (wait func() output) {
-	u.t.Helper()
-	ctx, cancel := context.WithTimeout(u.t.Context(), 2*requestTimeout)
-	u.t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, u.exe, args...)
+func (cl *commandLine) start(args ...string) (wait func() output) {
+	cl.t.Helper()
+	ctx, cancel := context.WithTimeout(cl.t.Context(), 2*requestTimeout)
+	cl.t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, cl.exe, args...)
 	var stdout, stderr strings.Builder
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = u.env, u.dir, &stdout, &stderr
+	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = cl.env, cl.dir, &stdout, &stderr
 	if err := cmd.Start(); err != nil {
-		u.t.Fatal(err)
+		cl.t.Fatal(err)
 	}
 	wait = sync.OnceValue(func() output {
 		_ = cmd.Wait() // the result has the exit code
 		return output{stdout.String(), stderr.String(), cmd.ProcessState.ExitCode()}
 	})
-	u.t.Cleanup(func() { wait() })
+	cl.t.Cleanup(func() { wait() })
 	return wait
 }
 
 // fails runs a command that has to fail, with a message that contains all texts.
-func (u *commandLine) fails(command string, texts ...string) {
-	u.t.Helper()
-	expectFailure(u.t, command, u.start(strings.Fields(command)...)(), texts...)
+func (cl *commandLine) fails(command string, texts ...string) {
+	cl.t.Helper()
+	expectFailure(cl.t, command, cl.start(strings.Fields(command)...)(), texts...)
 }
 
 func expectFailure(t testing.TB, command string, out output, texts ...string) {

@@ -160,14 +160,14 @@ func (w *writes) object(request string, body []byte) error {
 
 // backUpWhileWriting backs up from the command line. Meanwhile a client writes, and content in
 // the state of the backup is deleted and collected.
-func (e *inventory) backUpWhileWriting() *writes {
-	w := &writes{inventory: e}
-	e.mustS3(scribe, "PUT /writer", nil)
+func (inv *inventory) backUpWhileWriting() *writes {
+	w := &writes{inventory: inv}
+	inv.mustS3(scribe, "PUT /writer", nil)
 	for n := range earlyItems {
-		e.must(nil, w.write(n))
+		inv.must(nil, w.write(n))
 	}
 	doomed := w.pins()
-	ctx, stop := context.WithCancel(e.t.Context())
+	ctx, stop := context.WithCancel(inv.t.Context())
 	defer stop()
 	var g errgroup.Group
 	g.Go(func() (err error) {
@@ -176,20 +176,20 @@ func (e *inventory) backUpWhileWriting() *writes {
 		}
 		return err
 	})
-	last := e.awaitFilled(e.Peers[0]).Job.ID
-	backup := e.user(e.Peers[0]).start("backup")
-	e.awaitBackups(e.Peers[0], "the backup", func(b api.Backups) bool { return b.Job.ID != last })
+	last := inv.awaitFilled(inv.Peers[0]).Job.ID
+	backup := inv.user(inv.Peers[0]).start("backup")
+	inv.awaitBackups(inv.Peers[0], "the backup", func(b api.Backups) bool { return b.Job.ID != last })
 	for n := range doomedItems {
 		name := fmt.Sprint(n)
-		e.must(e.as(scribe).RPC("pin/rm", doomed[name]))
-		e.must(e.as(scribe).RPC("files/rm", "/"+name))
-		e.must(nil, w.object("DELETE /writer/"+name, nil))
+		inv.must(inv.as(scribe).RPC("pin/rm", doomed[name]))
+		inv.must(inv.as(scribe).RPC("files/rm", "/"+name))
+		inv.must(nil, w.object("DELETE /writer/"+name, nil))
 	}
-	e.collectAll()
+	inv.collectAll()
 	out := backup()
 	stop()
 	if err := g.Wait(); err != nil || out.code != 0 || !strings.HasSuffix(out.stdout, " complete\n") {
-		e.t.Fatalf("writes: %v; backup: %+v", err, out)
+		inv.t.Fatalf("writes: %v; backup: %+v", err, out)
 	}
 	return w
 }

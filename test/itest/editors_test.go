@@ -9,12 +9,12 @@ import (
 )
 
 // says runs a command, and checks that its output or its error has some texts.
-func (u *commandLine) says(command string, texts ...string) {
-	u.t.Helper()
-	out := u.run("", strings.Fields(command)...)
+func (cl *commandLine) says(command string, texts ...string) {
+	cl.t.Helper()
+	out := cl.run("", strings.Fields(command)...)
 	for _, text := range texts {
 		if !strings.Contains(out.stdout+out.stderr, text) {
-			u.t.Errorf("%s does not say %q: %+v", command, text, out)
+			cl.t.Errorf("%s does not say %q: %+v", command, text, out)
 		}
 	}
 }

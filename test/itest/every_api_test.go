@@ -50,8 +50,8 @@ func TestEveryAPIOutlivesTheLeader(t *testing.T) {
 }
 
 // writeThroughEveryAPI makes a file, an object, a pinning request and a website with one name.
-func (e *inventory) writeThroughEveryAPI(name string) error {
-	p := e.as(scribe)
+func (inv *inventory) writeThroughEveryAPI(name string) error {
+	p := inv.as(scribe)
 	cid, err := p.AddTree(map[string][]byte{"a": itemContent("site " + name)})
 	if err != nil {
 		return fmt.Errorf("add the site %s: %w", name, err)
@@ -61,5 +61,5 @@ func (e *inventory) writeThroughEveryAPI(name string) error {
 	_, publishErr := p.post("/names/"+name, fmt.Sprintf(`{"cid":%q}`, cid))
 	return errors.Join(pinErr, requestErr, publishErr,
 		p.WriteFile("/"+name, itemContent("file "+name)),
-		(&writes{e}).object("PUT /writer/"+name, itemContent("object "+name)))
+		(&writes{inv}).object("PUT /writer/"+name, itemContent("object "+name)))
 }

@@ -45,7 +45,7 @@ type spillRoute struct {
 
 func spillRoutes() []spillRoute {
 	return []spillRoute{
-		{name: "add", pin: func(d spillRig, b []byte) (string, error) { return d.tight.Add(b, "") }},
+		{name: "add", pin: func(r spillRig, b []byte) (string, error) { return r.tight.Add(b, "") }},
 		{name: "add of unknown length", pin: spillRig.addStream},
 		{name: "add of a sharded folder", pin: spillRig.addSharded, file: "/0"},
 		{name: "add, then pin add", pin: spillRig.addThenPin},
@@ -70,13 +70,13 @@ func spillRoutes() []spillRoute {
 }
 
 // elsewhere stores content on another peer, without a pin.
-func (d spillRig) elsewhere(content []byte) string {
-	return d.spacious.mustAdd(d.t, content, "pin=false")
+func (r spillRig) elsewhere(content []byte) string {
+	return r.spacious.mustAdd(r.t, content, "pin=false")
 }
 
 // cidOf returns the CID of a file without storing it.
-func (d spillRig) cidOf(content []byte, query string) string {
-	return d.spacious.mustAdd(d.t, content, "only-hash=true&pin=false&"+query)
+func (r spillRig) cidOf(content []byte, query string) string {
+	return r.spacious.mustAdd(r.t, content, "only-hash=true&pin=false&"+query)
 }
 
 // carOf returns a CAR file with one block, and its CID.
@@ -85,202 +85,202 @@ func carOf(content []byte) (file []byte, root string) {
 	return testkit.CAR([]cid.Cid{block.Cid()}, []blocks.Block{block}), block.Cid().String()
 }
 
-func (d spillRig) addStream(content []byte) (string, error) {
+func (r spillRig) addStream(content []byte) (string, error) {
 	body, contentType := FileForm(content)
-	req, err := http.NewRequest(http.MethodPost, d.tight.API+"/api/v0/add", io.MultiReader(body))
+	req, err := http.NewRequest(http.MethodPost, r.tight.API+"/api/v0/add", io.MultiReader(body))
 	if err != nil {
 		return "", err
 	}
 	req.Header.Set("Content-Type", contentType)
 	req.Header.Set("Expect", "100-continue")
-	return d.cidOf(content, ""), sendAsIs(req)
+	return r.cidOf(content, ""), sendAsIs(req)
 }
 
 // addSharded adds a folder with so many long names that it takes several blocks.
-func (d spillRig) addSharded(content []byte) (string, error) {
+func (r spillRig) addSharded(content []byte) (string, error) {
 	tree := map[string][]byte{"0": content}
 	for i := range 70 {
-		tree[fmt.Sprint(i, strings.Repeat("n", 4000))] = []byte(d.name)
+		tree[fmt.Sprint(i, strings.Repeat("n", 4000))] = []byte(r.name)
 	}
-	return d.tight.AddTree(tree)
+	return r.tight.AddTree(tree)
 }
 
 // addThenPin lets the peer remove its unpinned blocks in between, as a full one does by itself.
-func (d spillRig) addThenPin(content []byte) (string, error) {
-	cid, err := d.tight.Add(content, "pin=false")
+func (r spillRig) addThenPin(content []byte) (string, error) {
+	cid, err := r.tight.Add(content, "pin=false")
 	if err != nil {
 		return "", err
 	}
-	d.c.must(nil, d.tight.collect())
-	_, err = d.tight.RPC("pin/add", cid, "timeout=30s")
+	r.c.must(nil, r.tight.collect())
+	_, err = r.tight.RPC("pin/add", cid, "timeout=30s")
 	return cid, err
 }
 
-func (d spillRig) putBlock(content []byte) (string, error) {
+func (r spillRig) putBlock(content []byte) (string, error) {
 	_, cid := carOf(content)
-	_, err := d.tight.Upload("block/put?pin=true", content)
+	_, err := r.tight.Upload("block/put?pin=true", content)
 	return cid, err
 }
 
-func (d spillRig) putDAG(content []byte) (string, error) {
-	return d.tight.putDAG("pin=true&input-codec=raw&store-codec=raw", string(content))
+func (r spillRig) putDAG(content []byte) (string, error) {
+	return r.tight.putDAG("pin=true&input-codec=raw&store-codec=raw", string(content))
 }
 
-func (d spillRig) importCAR(content []byte) (string, error) {
+func (r spillRig) importCAR(content []byte) (string, error) {
 	file, cid := carOf(content)
-	_, err := d.tight.Upload("dag/import", file)
+	_, err := r.tight.Upload("dag/import", file)
 	return cid, err
 }
 
-func (d spillRig) pinAdd(content []byte) (string, error) {
-	cid := d.elsewhere(content)
-	_, err := d.tight.RPC("pin/add", cid)
+func (r spillRig) pinAdd(content []byte) (string, error) {
+	cid := r.elsewhere(content)
+	_, err := r.tight.RPC("pin/add", cid)
 	return cid, err
 }
 
-func (d spillRig) pinUpdate(content []byte) (string, error) {
-	from, to := d.spacious.mustAdd(d.t, []byte(d.name), ""), d.elsewhere(content)
-	_, err := d.tight.RPC("pin/update", from, to)
+func (r spillRig) pinUpdate(content []byte) (string, error) {
+	from, to := r.spacious.mustAdd(r.t, []byte(r.name), ""), r.elsewhere(content)
+	_, err := r.tight.RPC("pin/update", from, to)
 	return to, err
 }
 
-func (d spillRig) restAdd(content []byte) (string, error) {
-	return d.cidOf(content, ""), d.tight.restAdd("stream-channels=false", content)
+func (r spillRig) restAdd(content []byte) (string, error) {
+	return r.cidOf(content, ""), r.tight.restAdd("stream-channels=false", content)
 }
 
-func (d spillRig) restAddCAR(content []byte) (string, error) {
+func (r spillRig) restAddCAR(content []byte) (string, error) {
 	file, cid := carOf(content)
-	return cid, d.tight.restAdd("format=car&stream-channels=false", file)
+	return cid, r.tight.restAdd("format=car&stream-channels=false", file)
 }
 
-func (d spillRig) restPin(content []byte) (string, error) {
-	folder := d.site(content)
-	_, err := d.tight.Do(http.MethodPost, "/pins/ipfs/"+folder+"/index.html")
-	return d.cidOf(content, "cid-version=1"), err
+func (r spillRig) restPin(content []byte) (string, error) {
+	folder := r.site(content)
+	_, err := r.tight.Do(http.MethodPost, "/pins/ipfs/"+folder+"/index.html")
+	return r.cidOf(content, "cid-version=1"), err
 }
 
 // site stores a folder with a page on another peer, without a pin.
-func (d spillRig) site(page []byte) string {
-	folder, err := d.spacious.AddTree(map[string][]byte{"index.html": page})
-	d.c.must(nil, err)
-	d.c.must(d.spacious.RPC("pin/rm", folder))
+func (r spillRig) site(page []byte) string {
+	folder, err := r.spacious.AddTree(map[string][]byte{"index.html": page})
+	r.c.must(nil, err)
+	r.c.must(r.spacious.RPC("pin/rm", folder))
 	return folder
 }
 
-func (d spillRig) requestPin(content []byte) (string, error) {
-	cid := d.elsewhere(content)
-	_, err := d.tight.RequestPin(cid, d.name)
+func (r spillRig) requestPin(content []byte) (string, error) {
+	cid := r.elsewhere(content)
+	_, err := r.tight.RequestPin(cid, r.name)
 	return cid, err
 }
 
 // objectCID returns the CID of the route's object, unless its upload has failed.
-func (d spillRig) objectCID(failed error) (string, error) {
+func (r spillRig) objectCID(failed error) (string, error) {
 	if failed != nil {
 		return "", failed
 	}
-	head, err := s3Client(d.tight.S3, d.key).HeadObject(d.t.Context(),
-		&s3.HeadObjectInput{Bucket: new(spillBucket), Key: &d.name})
+	head, err := s3Client(r.tight.S3, r.key).HeadObject(r.t.Context(),
+		&s3.HeadObjectInput{Bucket: new(spillBucket), Key: &r.name})
 	if err != nil {
 		return "", err
 	}
 	return head.Metadata["cid"], nil
 }
 
-func (d spillRig) putThrough(p *Peer, key string, content []byte) error {
-	_, err := s3Client(p.S3, d.key).PutObject(d.t.Context(),
+func (r spillRig) putThrough(p *Peer, key string, content []byte) error {
+	_, err := s3Client(p.S3, r.key).PutObject(r.t.Context(),
 		&s3.PutObjectInput{Bucket: new(spillBucket), Key: &key, Body: bytes.NewReader(content)})
 	return err
 }
 
-func (d spillRig) putObject(content []byte) (string, error) {
-	return d.objectCID(d.putThrough(d.tight, d.name, content))
+func (r spillRig) putObject(content []byte) (string, error) {
+	return r.objectCID(r.putThrough(r.tight, r.name, content))
 }
 
 // putParts sends the part through each of the peers. The second one replaces the first.
-func (d spillRig) putParts(content []byte) (string, error) {
-	ctx, bucket, number := d.t.Context(), new(spillBucket), new(int32(1))
-	tight := s3Client(d.tight.S3, d.key)
+func (r spillRig) putParts(content []byte) (string, error) {
+	ctx, bucket, number := r.t.Context(), new(spillBucket), new(int32(1))
+	tight := s3Client(r.tight.S3, r.key)
 	upload, err := tight.CreateMultipartUpload(ctx,
-		&s3.CreateMultipartUploadInput{Bucket: bucket, Key: &d.name})
+		&s3.CreateMultipartUploadInput{Bucket: bucket, Key: &r.name})
 	if err != nil {
 		return "", err
 	}
 	var part *s3.UploadPartOutput
-	for i, p := range []*Peer{d.tight, d.spacious} {
-		part, err = s3Client(p.S3, d.key).UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket,
-			Key: &d.name, UploadId: upload.UploadId, PartNumber: number,
+	for i, p := range []*Peer{r.tight, r.spacious} {
+		part, err = s3Client(p.S3, r.key).UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket,
+			Key: &r.name, UploadId: upload.UploadId, PartNumber: number,
 			Body: bytes.NewReader(content[1-i:])})
 		if err != nil {
 			return "", err
 		}
 	}
 	_, err = tight.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: bucket,
-		Key: &d.name, UploadId: upload.UploadId, MultipartUpload: &types.CompletedMultipartUpload{
+		Key: &r.name, UploadId: upload.UploadId, MultipartUpload: &types.CompletedMultipartUpload{
 			Parts: []types.CompletedPart{{PartNumber: number, ETag: part.ETag}}}})
-	return d.objectCID(err)
+	return r.objectCID(err)
 }
 
-func (d spillRig) copyObject(content []byte) (string, error) {
-	d.c.must(nil, d.putThrough(d.spacious, d.name+"-source", content))
-	_, err := s3Client(d.tight.S3, d.key).CopyObject(d.t.Context(), &s3.CopyObjectInput{
-		Bucket: new(spillBucket), Key: &d.name, CopySource: new(spillBucket + "/" + d.name + "-source")})
-	return d.objectCID(err)
+func (r spillRig) copyObject(content []byte) (string, error) {
+	r.c.must(nil, r.putThrough(r.spacious, r.name+"-source", content))
+	_, err := s3Client(r.tight.S3, r.key).CopyObject(r.t.Context(), &s3.CopyObjectInput{
+		Bucket: new(spillBucket), Key: &r.name, CopySource: new(spillBucket + "/" + r.name + "-source")})
+	return r.objectCID(err)
 }
 
-func (d spillRig) postObject(content []byte) (string, error) {
-	signed, err := s3.NewPresignClient(s3Client(d.tight.S3, d.key)).PresignPostObject(d.t.Context(),
-		&s3.PutObjectInput{Bucket: new(spillBucket), Key: &d.name})
+func (r spillRig) postObject(content []byte) (string, error) {
+	signed, err := s3.NewPresignClient(s3Client(r.tight.S3, r.key)).PresignPostObject(r.t.Context(),
+		&s3.PutObjectInput{Bucket: new(spillBucket), Key: &r.name})
 	if err != nil {
 		return "", err
 	}
-	return d.objectCID(d.postForm(d.tight.S3+"/"+spillBucket, signed.Values, content))
+	return r.objectCID(r.postForm(r.tight.S3+"/"+spillBucket, signed.Values, content))
 }
 
 // postForm sends a form with some fields and a file, as a browser does.
-func (d spillRig) postForm(url string, fields map[string]string, content []byte) error {
+func (r spillRig) postForm(url string, fields map[string]string, content []byte) error {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body) // writes to a buffer do not fail
 	for name, value := range fields {
 		_ = form.WriteField(name, value)
 	}
-	file, _ := form.CreateFormFile("file", d.name)
+	file, _ := form.CreateFormFile("file", r.name)
 	_, _ = file.Write(content)
 	_ = form.Close()
-	_, err := d.tight.send(http.MethodPost, url, &body, form.FormDataContentType())
+	_, err := r.tight.send(http.MethodPost, url, &body, form.FormDataContentType())
 	return err
 }
 
-func (d spillRig) publish(content []byte) (string, error) {
-	folder := d.site(content)
-	_, err := d.tight.post(d.tight.REST+"/names/"+d.name, fmt.Sprintf(`{"cid":%q}`, folder))
+func (r spillRig) publish(content []byte) (string, error) {
+	folder := r.site(content)
+	_, err := r.tight.post(r.tight.REST+"/names/"+r.name, fmt.Sprintf(`{"cid":%q}`, folder))
 	return folder, err
 }
 
-func (d spillRig) consoleAdd(content []byte) (string, error) {
-	return d.cidOf(content, "cid-version=1"), d.postForm(d.tight.API+"/ui/add", nil, content)
+func (r spillRig) consoleAdd(content []byte) (string, error) {
+	return r.cidOf(content, "cid-version=1"), r.postForm(r.tight.API+"/ui/add", nil, content)
 }
 
-func (d spillRig) adoptList(content []byte) (string, error) {
-	cid := d.elsewhere(content)
-	return cid, d.adopt(api.MoveRequest{List: cid + "\n"})
+func (r spillRig) adoptList(content []byte) (string, error) {
+	cid := r.elsewhere(content)
+	return cid, r.adopt(api.MoveRequest{List: cid + "\n"})
 }
 
-func (d spillRig) adoptCAR(content []byte) (string, error) {
+func (r spillRig) adoptCAR(content []byte) (string, error) {
 	file, cid := carOf(content)
-	path := filepath.Join(d.t.TempDir(), "content.car")
-	d.c.must(nil, os.WriteFile(path, file, 0o600))
-	return cid, d.adopt(api.MoveRequest{From: path})
+	path := filepath.Join(r.t.TempDir(), "content.car")
+	r.c.must(nil, os.WriteFile(path, file, 0o600))
+	return cid, r.adopt(api.MoveRequest{From: path})
 }
 
-func (d spillRig) adopt(request api.MoveRequest) error {
+func (r spillRig) adopt(request api.MoveRequest) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
 	var status api.MoveStatus
-	d.tight.postFor(d.t, d.tight.REST+"/moves", string(body), &status)
-	Eventually(d.t, time.Minute, func() error {
-		if err := d.tight.get("/moves/"+status.ID, &status); err != nil || status.Ended() {
+	r.tight.postFor(r.t, r.tight.REST+"/moves", string(body), &status)
+	Eventually(r.t, time.Minute, func() error {
+		if err := r.tight.get("/moves/"+status.ID, &status); err != nil || status.Ended() {
 			return err
 		}
 		return errors.New("the adoption is " + status.State)

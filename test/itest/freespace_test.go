@@ -67,40 +67,40 @@ func TestAnyPeerTakesUploads(t *testing.T) {
 	t.Parallel()
 	c := startSharing(t, 3)
 	leader := c.Leader()
-	d := spillRig{c: c, tight: c.Others(leader)[0], spacious: leader}
-	leader.postFor(t, leader.REST+string(client.S3Keys), "{}", &d.key)
-	c.must(s3Client(leader.S3, d.key).CreateBucket(t.Context(),
+	r := spillRig{c: c, tight: c.Others(leader)[0], spacious: leader}
+	leader.postFor(t, leader.REST+string(client.S3Keys), "{}", &r.key)
+	c.must(s3Client(leader.S3, r.key).CreateBucket(t.Context(),
 		&s3.CreateBucketInput{Bucket: new(spillBucket)}))
 	seed := uint64(4600)
 	for _, state := range []struct {
 		name string
 		size int
 	}{{"small", 600 << 10}, {"full", 1}} {
-		c.awaitSizes(t, map[*Peer]int{d.tight: state.size})
+		c.awaitSizes(t, map[*Peer]int{r.tight: state.size})
 		for _, route := range spillRoutes() {
 			seed++
 			t.Run(state.name+"/"+route.name, func(t *testing.T) {
-				d.t, d.name = t, fmt.Sprint("door", seed)
-				d.check(route, testkit.Noise(seed, 900<<10))
+				r.t, r.name = t, fmt.Sprint("door", seed)
+				r.check(route, testkit.Noise(seed, 900<<10))
 			})
 		}
 	}
-	c.must(d.tight.Do(http.MethodGet, d.tight.API+"/readyz"))
-	t.Run("quota", func(t *testing.T) { c.checkQuotaThrough(t, d.tight) })
-	t.Run("files", func(t *testing.T) { c.checkFilesThrough(t, d.tight, leader) })
+	c.must(r.tight.Do(http.MethodGet, r.tight.API+"/readyz"))
+	t.Run("quota", func(t *testing.T) { c.checkQuotaThrough(t, r.tight) })
+	t.Run("files", func(t *testing.T) { c.checkFilesThrough(t, r.tight, leader) })
 }
 
 // check pins content through a route, and reads it through the same peer.
-func (d spillRig) check(route spillRoute, content []byte) {
-	cid, err := route.pin(d, content)
+func (r spillRig) check(route spillRoute, content []byte) {
+	cid, err := route.pin(r, content)
 	if err != nil {
-		d.t.Fatal(err)
+		r.t.Fatal(err)
 	}
-	d.c.Acked(cid)
-	Eventually(d.t, time.Minute, func() error { return d.tight.PinnedOn(cid, 2) })
-	got, err := d.tight.RPC("cat", cid+route.file)
+	r.c.Acked(cid)
+	Eventually(r.t, time.Minute, func() error { return r.tight.PinnedOn(cid, 2) })
+	got, err := r.tight.RPC("cat", cid+route.file)
 	if err != nil || got != string(content) {
-		d.t.Errorf("cat: %d bytes of %d, %v", len(got), len(content), err)
+		r.t.Errorf("cat: %d bytes of %d, %v", len(got), len(content), err)
 	}
 }
 

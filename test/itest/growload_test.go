@@ -35,82 +35,82 @@ type libraryFile struct {
 func (f libraryFile) content() []byte { return testkit.Noise(f.seed, f.size) }
 
 // open lets clients use a peer.
-func (l *ackedFiles) open(p *Peer) {
-	l.using.Lock()
-	defer l.using.Unlock()
-	l.entryPeers = append(l.entryPeers, p.As(""))
+func (a *ackedFiles) open(p *Peer) {
+	a.using.Lock()
+	defer a.using.Unlock()
+	a.entryPeers = append(a.entryPeers, p.As(""))
 }
 
 // shut waits for the running requests, and sends no further ones to a peer.
-func (l *ackedFiles) shut(p *Peer) {
-	l.using.Lock()
-	defer l.using.Unlock()
-	l.entryPeers = slices.DeleteFunc(l.entryPeers, func(route *Peer) bool {
+func (a *ackedFiles) shut(p *Peer) {
+	a.using.Lock()
+	defer a.using.Unlock()
+	a.entryPeers = slices.DeleteFunc(a.entryPeers, func(route *Peer) bool {
 		return route.Name == p.Name
 	})
 }
 
 // through makes a request through a random peer.
-func (l *ackedFiles) through(request func(*Peer) error) error {
-	l.using.RLock()
-	defer l.using.RUnlock()
-	p := l.entryPeers[rand.IntN(len(l.entryPeers))]
+func (a *ackedFiles) through(request func(*Peer) error) error {
+	a.using.RLock()
+	defer a.using.RUnlock()
+	p := a.entryPeers[rand.IntN(len(a.entryPeers))]
 	if err := request(p); err != nil {
 		return fmt.Errorf("through %s: %w", p.Name, err)
 	}
 	return nil
 }
 
-func (l *ackedFiles) add(p *Peer, seed uint64, size int) error {
+func (a *ackedFiles) add(p *Peer, seed uint64, size int) error {
 	f := libraryFile{seed: seed, size: size}
 	var err error
 	f.cid, err = p.Add(f.content(), "cid-version=1")
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.files = append(l.files, f)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.files = append(a.files, f)
 	return nil
 }
 
 // takeAny returns a file that clients no longer read.
-func (l *ackedFiles) takeAny() (cid string) {
-	l.using.Lock()
-	defer l.using.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	i := rand.IntN(len(l.files))
-	cid = l.files[i].cid
-	l.files = slices.Delete(l.files, i, i+1)
+func (a *ackedFiles) takeAny() (cid string) {
+	a.using.Lock()
+	defer a.using.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	i := rand.IntN(len(a.files))
+	cid = a.files[i].cid
+	a.files = slices.Delete(a.files, i, i+1)
 	return cid
 }
 
-func (l *ackedFiles) list() []libraryFile {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clone(l.files)
+func (a *ackedFiles) list() []libraryFile {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.files)
 }
 
-func (l *ackedFiles) bytes() (sum uint64) {
-	for _, f := range l.list() {
+func (a *ackedFiles) bytes() (sum uint64) {
+	for _, f := range a.list() {
 		sum += uint64(f.size)
 	}
 	return sum
 }
 
-func (l *ackedFiles) readAny(p *Peer) error {
-	defer l.reads.Add(1)
-	files := l.list()
+func (a *ackedFiles) readAny(p *Peer) error {
+	defer a.reads.Add(1)
+	files := a.list()
 	f := files[rand.IntN(len(files))]
 	return visit(p.http, p.Gateway+"/ipfs/"+f.cid, f.content())
 }
 
-func (l *ackedFiles) awaitReads(t testing.TB, n int64) {
+func (a *ackedFiles) awaitReads(t testing.TB, n int64) {
 	t.Helper()
-	before := l.reads.Load()
+	before := a.reads.Load()
 	Eventually(t, 2*time.Minute, func() error {
-		if made := l.reads.Load() - before; made < n {
+		if made := a.reads.Load() - before; made < n {
 			return fmt.Errorf("%d reads, want %d", made, n)
 		}
 		return nil
@@ -123,12 +123,12 @@ type fileLoad struct {
 	readers, writers *clients
 }
 
-func (l *ackedFiles) startLoad(t testing.TB) *fileLoad {
-	load := &fileLoad{library: l, readers: newClients(t, 0)}
+func (a *ackedFiles) startLoad(t testing.TB) *fileLoad {
+	load := &fileLoad{library: a, readers: newClients(t, 0)}
 	t.Cleanup(load.readers.expectNoFailures)
 	for i := range 4 {
 		load.readers.run(fmt.Sprint("reader ", i), readInterval,
-			func(int) error { return l.through(l.readAny) })
+			func(int) error { return a.through(a.readAny) })
 	}
 	load.startWriters(t)
 	return load

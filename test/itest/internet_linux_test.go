@@ -30,64 +30,64 @@ type internet struct {
 func newInternet(t testing.TB) *internet {
 	t.Helper()
 	testkit.Program(t, "nft", "nftables")
-	n := &internet{t: t}
-	n.core = n.newNamespace()
-	n.shell(n.core, `nft 'add table inet net
+	in := &internet{t: t}
+	in.core = in.newNamespace()
+	in.shell(in.core, `nft 'add table inet net
 		add chain inet net wall { type filter hook forward priority 0; }'`)
-	return n
+	return in
 }
 
 // newNamespace returns a namespace that forwards packets, and lasts until the test ends.
-func (n *internet) newNamespace() Namespace {
-	n.t.Helper()
+func (in *internet) newNamespace() Namespace {
+	in.t.Helper()
 	holder := exec.Command("sleep", "infinity")
 	holder.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWNET, Pdeathsig: unix.SIGKILL}
 	if err := holder.Start(); err != nil {
-		n.t.Skipf("needs root for network namespaces: %v", err)
+		in.t.Skipf("needs root for network namespaces: %v", err)
 	}
-	n.t.Cleanup(func() {
+	in.t.Cleanup(func() {
 		_ = holder.Process.Kill() // fails if it has ended
 		_ = holder.Wait()         // reports the signal
 	})
 	ns := Namespace(fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid))
-	n.shell(ns, `ip link set lo up; cd /proc/sys/net; echo 1 >ipv4/ip_forward
+	in.shell(ns, `ip link set lo up; cd /proc/sys/net; echo 1 >ipv4/ip_forward
 		[ ! -d ipv6 ] || { echo 1 >ipv6/conf/all/forwarding; echo 0 >ipv6/conf/default/accept_dad; }`)
 	return ns
 }
 
 // shell runs a script in a namespace.
-func (n *internet) shell(ns Namespace, format string, args ...any) {
-	n.t.Helper()
+func (in *internet) shell(ns Namespace, format string, args ...any) {
+	in.t.Helper()
 	script := fmt.Sprintf(format, args...)
 	out, err := exec.Command("nsenter", "--net="+string(ns), "sh", "-ec", script).CombinedOutput()
 	if err != nil {
-		n.t.Fatalf("%s: %v: %s", script, err, out)
+		in.t.Fatalf("%s: %v: %s", script, err, out)
 	}
 }
 
 // forget silently drops the further packets of the open connections, like a firewall after its
 // restart. An expression of nftables may select the packets. New connections work at once; the
 // first packet of QUIC begins with the bits 1100.
-func (n *internet) forget(match string) {
-	n.forgets++
-	n.shell(n.core, `nft 'flush chain inet net wall
+func (in *internet) forget(match string) {
+	in.forgets++
+	in.shell(in.core, `nft 'flush chain inet net wall
 		add rule inet net wall tcp flags & (syn | ack) == syn ct mark set %d
 		add rule inet net wall udp length > 1200 @th,64,4 0xc ct mark set %[1]d
-		add rule inet net wall meta l4proto { tcp, udp } %s ct mark != %[1]d drop'`, n.forgets, match)
+		add rule inet net wall meta l4proto { tcp, udp } %s ct mark != %[1]d drop'`, in.forgets, match)
 }
 
 // split rejects all packets between some hosts and the others, until heal.
-func (n *internet) split(side ...*netHost) {
+func (in *internet) split(side ...*netHost) {
 	var devices []string
 	for _, h := range side {
 		devices = append(devices, h.device())
 	}
-	n.shell(n.core, `nft 'add rule inet net wall iifname { %s } oifname != { %[1]s } reject
+	in.shell(in.core, `nft 'add rule inet net wall iifname { %s } oifname != { %[1]s } reject
 		add rule inet net wall iifname != { %[1]s } oifname { %[1]s } reject'`,
 		strings.Join(devices, ", "))
 }
 
-func (n *internet) heal() { n.shell(n.core, "nft flush chain inet net wall") }
+func (in *internet) heal() { in.shell(in.core, "nft flush chain inet net wall") }
 
 // uplink says how a host is connected. The zero value is a fast line with a public IPv4 address.
 type uplink struct {
@@ -116,21 +116,21 @@ type netHost struct {
 	outer  Namespace // has the public addresses
 }
 
-func (n *internet) addHost(u uplink) *netHost {
-	n.t.Helper()
-	h := &netHost{uplink: u, net: n, number: len(n.hosts) + 1, outer: n.newNamespace()}
-	n.hosts, h.inside = append(n.hosts, h), h.outer
+func (in *internet) addHost(u uplink) *netHost {
+	in.t.Helper()
+	h := &netHost{uplink: u, net: in, number: len(in.hosts) + 1, outer: in.newNamespace()}
+	in.hosts, h.inside = append(in.hosts, h), h.outer
 	device := h.device()
 	if u.line == (lineQuality{}) {
-		n.shell(n.core, "ip link add %s type veth peer name eth0 netns %s", device, h.outer)
+		in.shell(in.core, "ip link add %s type veth peer name eth0 netns %s", device, h.outer)
 	} else {
-		u.line.connect(n.t, openTunnel(n.t, n.core, device), openTunnel(n.t, h.outer, "eth0"))
+		u.line.connect(in.t, openTunnel(in.t, in.core, device), openTunnel(in.t, h.outer, "eth0"))
 	}
 	if !u.noIPv4 {
-		n.plug(h.outer, h.ip4(), n.core, device, fmt.Sprintf("45.%d.0.254", h.number), 24)
+		in.plug(h.outer, h.ip4(), in.core, device, fmt.Sprintf("45.%d.0.254", h.number), 24)
 	}
 	if u.ipv6 {
-		n.plug(h.outer, h.ip6(), n.core, device, fmt.Sprintf("2a00:45:%d::fe", h.number), 64)
+		in.plug(h.outer, h.ip6(), in.core, device, fmt.Sprintf("2a00:45:%d::fe", h.number), 64)
 	}
 	if u.router != noRouter {
 		h.addRouter()
@@ -139,9 +139,10 @@ func (n *internet) addHost(u uplink) *netHost {
 }
 
 // plug gives addresses to both ends of a line, and a default route to the host.
-func (n *internet) plug(host Namespace, ip string, router Namespace, device, via string, bits int) {
-	n.shell(router, "ip link set %s up; ip address add %s/%d dev %[1]s", device, via, bits)
-	n.shell(host, "ip link set eth0 up; ip address add %s/%d dev eth0; ip route add default via %s",
+func (in *internet) plug(host Namespace, ip string, router Namespace, device, via string,
+	bits int) {
+	in.shell(router, "ip link set %s up; ip address add %s/%d dev %[1]s", device, via, bits)
+	in.shell(host, "ip link set eth0 up; ip address add %s/%d dev eth0; ip route add default via %s",
 		ip, bits, via)
 }
 

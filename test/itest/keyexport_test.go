@@ -101,17 +101,17 @@ func tryExports(t *testing.T, p *Peer, rows []keyExport) (exports int) {
 }
 
 // leavesWith exports the key of a name twice, checks that stock kubo imports it, and returns it.
-func (u *commandLine) leavesWith(name string) []byte {
-	t, file := u.t, filepath.Join(u.dir, "saved.key")
+func (cl *commandLine) leavesWith(name string) []byte {
+	t, file := cl.t, filepath.Join(cl.dir, "saved.key")
 	var saved api.ExportedKey
-	if err := json.Unmarshal([]byte(u.must("names", "export", "--json", name, file)),
+	if err := json.Unmarshal([]byte(cl.must("names", "export", "--json", name, file)),
 		&saved); err != nil || saved.Key != nil || saved.Target == "" {
 		t.Errorf("the output has a key or no target: %v", err)
 	}
-	u.expect(2, "exists", "names", "export", name, file)
+	cl.expect(2, "exists", "names", "export", name, file)
 	key, err := os.ReadFile(file)
-	piped := exec.Command(u.exe, "names", "export", name, "-")
-	piped.Env = u.env
+	piped := exec.Command(cl.exe, "names", "export", name, "-")
+	piped.Env = cl.env
 	if out, _ := piped.Output(); err != nil || !bytes.Equal(key, out) {
 		t.Fatalf("the file and standard output differ: %v", err)
 	}
@@ -119,7 +119,7 @@ func (u *commandLine) leavesWith(name string) []byte {
 		t.Errorf("the file is not private: %v", err)
 	}
 	if _, err := exec.LookPath("script"); err == nil {
-		screen, _ := u.atATerminal("dumb", "", "names export "+name+" -")
+		screen, _ := cl.atATerminal("dumb", "", "names export "+name+" -")
 		if !strings.Contains(screen, "name a file") {
 			t.Error("the key is printed to a terminal")
 		}
@@ -127,7 +127,7 @@ func (u *commandLine) leavesWith(name string) []byte {
 	repo := "--repo-dir=" + t.TempDir()
 	IPFS(t, repo, "init", "--empty-repo", "--profile=test")
 	got := strings.TrimSpace(IPFS(t, repo, "key", "import", "mine", file))
-	if got != saved.IPNS || !strings.Contains(u.must("names", "ls", "--json"), got) {
+	if got != saved.IPNS || !strings.Contains(cl.must("names", "ls", "--json"), got) {
 		t.Errorf("stock kubo has the name %s, want %s", got, saved.IPNS)
 	}
 	return key

@@ -60,9 +60,9 @@ func pinHistory(r *faultRun) workload {
 }
 
 // progress has a calm part of random length before the rush.
-func (h *linearRun) progress() {
-	h.awaitSteps(3*h.batch + h.r.random.IntN(h.batch/2))
-	h.clients.progress()
+func (r *linearRun) progress() {
+	r.awaitSteps(3*r.batch + r.r.random.IntN(r.batch/2))
+	r.clients.progress()
 }
 
 // leaderFrozen suspends the leader until the others have elected another one and written through
@@ -84,18 +84,18 @@ func leaderFrozen(r *faultRun) {
 }
 
 // request makes and records one request.
-func (h *linearRun) request(client int, p *Peer, in linearInput) outcome {
-	called := time.Since(h.began)
+func (r *linearRun) request(client int, p *Peer, in linearInput) outcome {
+	called := time.Since(r.began)
 	out, err := sendLinear(p, in)
-	returned := time.Since(h.began)
+	returned := time.Since(r.began)
 	if err != nil {
-		h.t.Errorf("%s of %s through %s: %v", in.kind, in.cid, p.Name, err)
+		r.t.Errorf("%s of %s through %s: %v", in.kind, in.cid, p.Name, err)
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if op, informative := linearOperation(client, in, out, called.Nanoseconds(),
 		returned.Nanoseconds()); informative {
-		h.history = append(h.history, op)
+		r.history = append(r.history, op)
 	}
 	return out.outcome
 }
@@ -115,21 +115,21 @@ func sendLinear(p *Peer, in linearInput) (out linearOutput, err error) {
 }
 
 // finish reads every CID once more on every peer, and checks the history.
-func (h *linearRun) finish() {
-	h.stop()
-	for _, cid := range h.cids {
-		for i, p := range h.r.Peers {
-			h.request(linearClients+i, p, linearInput{kind: linearRead, cid: cid})
+func (r *linearRun) finish() {
+	r.stop()
+	for _, cid := range r.cids {
+		for i, p := range r.r.Peers {
+			r.request(linearClients+i, p, linearInput{kind: linearRead, cid: cid})
 		}
 	}
-	result := porcupine.CheckOperationsTimeout(linearModel(), h.history, linearTimeout)
+	result := porcupine.CheckOperationsTimeout(linearModel(), r.history, linearTimeout)
 	if result == porcupine.Ok {
 		return
 	}
-	h.t.Errorf("the history of %d requests is not linearizable (%s)", len(h.history), result)
+	r.t.Errorf("the history of %d requests is not linearizable (%s)", len(r.history), result)
 	dir, err := os.MkdirTemp("", "underlay-linear-") // kept after the test
-	h.r.must(nil, err)
-	_, info := porcupine.CheckOperationsVerbose(linearModel(), h.history, linearTimeout)
-	h.r.must(nil, porcupine.VisualizePath(linearModel(), info, dir+"/history.html"))
-	h.t.Logf("open %s/history.html in a browser", dir)
+	r.r.must(nil, err)
+	_, info := porcupine.CheckOperationsVerbose(linearModel(), r.history, linearTimeout)
+	r.r.must(nil, porcupine.VisualizePath(linearModel(), info, dir+"/history.html"))
+	r.t.Logf("open %s/history.html in a browser", dir)
 }

@@ -18,11 +18,11 @@ import (
 )
 
 // publishName runs publish, and returns the name afterwards.
-func (u *commandLine) publishName(args ...string) (n api.Name) {
-	u.t.Helper()
-	out := u.must(append([]string{"publish", "--json"}, args...)...)
+func (cl *commandLine) publishName(args ...string) (n api.Name) {
+	cl.t.Helper()
+	out := cl.must(append([]string{"publish", "--json"}, args...)...)
 	if err := json.Unmarshal([]byte(out), &n); err != nil {
-		u.t.Fatalf("%s: %v", out, err)
+		cl.t.Fatalf("%s: %v", out, err)
 	}
 	return n
 }

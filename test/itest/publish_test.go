@@ -87,7 +87,7 @@ func TestPublishedEverywhereAtOnce(t *testing.T) {
 }
 
 // runWorkflow runs the commands of the workflow in the docs for an event, and returns their output.
-func runWorkflow(t *testing.T, u *commandLine, values ...string) string {
+func runWorkflow(t *testing.T, cl *commandLine, values ...string) string {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operate/publish-from-ci.md")
 	_, text, _ := strings.Cut(string(page), "```yaml\n")
@@ -102,13 +102,13 @@ func runWorkflow(t *testing.T, u *commandLine, values ...string) string {
 		t.Fatalf("the page has no workflow: %v", err)
 	}
 	job, output := workflow.Jobs["publish"], ""
-	env := append([]string{"GITHUB_STEP_SUMMARY=/dev/null"}, u.env...)
+	env := append([]string{"GITHUB_STEP_SUMMARY=/dev/null"}, cl.env...)
 	for name, value := range job.Env {
 		env = append(env, name+"="+strings.NewReplacer(values...).Replace(value))
 	}
 	for _, step := range job.Steps {
 		cmd := exec.Command("bash", "-eo", "pipefail", "-c", step.Run)
-		cmd.Dir, cmd.Env = u.dir, env
+		cmd.Dir, cmd.Env = cl.dir, env
 		out, err := cmd.CombinedOutput()
 		if output += string(out); err != nil {
 			t.Fatalf("%s: %v: %s", step.Run, err, out)

@@ -84,9 +84,9 @@ func (p storedPeer) callS3(key, request string, headers ...string) (storedRespon
 }
 
 // elements returns the XML elements whose names match a pattern, in the form name=text.
-func (a storedResponse) elements(names string) string {
+func (r storedResponse) elements(names string) string {
 	var found []string
-	for _, m := range regexp.MustCompile(`<(`+names+`)>([^<]+)<`).FindAllStringSubmatch(a.body, -1) {
+	for _, m := range regexp.MustCompile(`<(`+names+`)>([^<]+)<`).FindAllStringSubmatch(r.body, -1) {
 		found = append(found, m[1]+"="+m[2])
 	}
 	return strings.Join(found, " ")

@@ -207,11 +207,11 @@ type storedResponse struct {
 }
 
 // summary returns the status, a label, and the hash of any content.
-func (a storedResponse) summary(label string) string {
-	if a.status != http.StatusOK {
-		return fmt.Sprintf("%d %s", a.status, label)
+func (r storedResponse) summary(label string) string {
+	if r.status != http.StatusOK {
+		return fmt.Sprintf("%d %s", r.status, label)
 	}
-	return fmt.Sprintf("%d %s %s", a.status, label, shortHash(a.body))
+	return fmt.Sprintf("%d %s %s", r.status, label, shortHash(r.body))
 }
 
 // exchange sends a request as it is, without the test's token, and follows no redirect.

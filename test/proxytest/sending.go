@@ -27,24 +27,24 @@ type Upload struct {
 func StartUpload(t testing.TB, url string, header ...string) *Upload {
 	t.Helper()
 	body, pipe := io.Pipe()
-	s := &Upload{t, multipart.NewWriter(pipe), pipe, make(chan Reply, 1), make(chan string, 100)}
+	u := &Upload{t, multipart.NewWriter(pipe), pipe, make(chan Reply, 1), make(chan string, 100)}
 	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	t.Cleanup(cancel)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Header.Set("Content-Type", s.Form.FormDataContentType())
+	req.Header.Set("Content-Type", u.Form.FormDataContentType())
 	for pair := range slices.Chunk(header, 2) {
 		req.Header.Set(pair[0], pair[1])
 	}
-	go s.receive(req)
-	return s
+	go u.receive(req)
+	return u
 }
 
-func (s *Upload) receive(req *http.Request) {
-	defer close(s.Response)
-	defer close(s.Lines)
+func (u *Upload) receive(req *http.Request) {
+	defer close(u.Response)
+	defer close(u.Lines)
 	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
 		return
@@ -53,40 +53,40 @@ func (s *Upload) receive(req *http.Request) {
 	var all strings.Builder
 	for lines := bufio.NewScanner(res.Body); lines.Scan(); {
 		all.WriteString(lines.Text() + "\n")
-		s.Lines <- lines.Text()
+		u.Lines <- lines.Text()
 	}
-	s.Response <- Reply{res, all.String()}
+	u.Response <- Reply{res, all.String()}
 }
 
 // Line returns the next line of the response.
-func (s *Upload) Line() string {
-	s.t.Helper()
+func (u *Upload) Line() string {
+	u.t.Helper()
 	select {
-	case line := <-s.Lines:
+	case line := <-u.Lines:
 		return line
 	case <-time.After(Timeout):
-		s.t.Fatalf("no further line of the answer within %s", Timeout)
+		u.t.Fatalf("no further line of the answer within %s", Timeout)
 		return ""
 	}
 }
 
 // File writes a file. The server sees its end only when the next one begins.
-func (s *Upload) File(name, content string) {
-	s.t.Helper()
-	part, err := s.Form.CreateFormFile("file", name)
+func (u *Upload) File(name, content string) {
+	u.t.Helper()
+	part, err := u.Form.CreateFormFile("file", name)
 	if err == nil {
 		_, err = io.WriteString(part, content)
 	}
 	if err != nil {
-		s.t.Fatal(err)
+		u.t.Fatal(err)
 	}
 }
 
 // End completes the upload and returns the response.
-func (s *Upload) End() Reply {
-	s.t.Helper()
-	if err := errors.Join(s.Form.Close(), s.Pipe.Close()); err != nil {
-		s.t.Fatal(err)
+func (u *Upload) End() Reply {
+	u.t.Helper()
+	if err := errors.Join(u.Form.Close(), u.Pipe.Close()); err != nil {
+		u.t.Fatal(err)
 	}
-	return <-s.Response
+	return <-u.Response
 }

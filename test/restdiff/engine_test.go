@@ -29,13 +29,13 @@ func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error
 }
 
 // run runs a step, and repeats it until its body matches s.awaited.
-func (t *target) run(ctx context.Context, s step, vars variables) (apidiff.Response, error) {
+func (tg *target) run(ctx context.Context, s step, vars variables) (apidiff.Response, error) {
 	awaited := regexp.MustCompile(s.awaited)
 	giveUp := time.Now().Add(s.timeout)
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		got, err := t.once(ctx, s, vars)
+		got, err := tg.once(ctx, s, vars)
 		if err != nil || s.awaited == "" || awaited.MatchString(got[apidiff.Body]) {
 			return got, err
 		}
@@ -50,8 +50,8 @@ func (t *target) run(ctx context.Context, s step, vars variables) (apidiff.Respo
 	}
 }
 
-func (t *target) once(ctx context.Context, s step, vars variables) (apidiff.Response, error) {
+func (tg *target) once(ctx context.Context, s step, vars variables) (apidiff.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	return s.action.do(ctx, t, vars)
+	return s.action.do(ctx, tg, vars)
 }

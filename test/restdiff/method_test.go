@@ -32,16 +32,16 @@ func method(kind, name string,
 	return step{label: name, action: call{kind, name, do}}
 }
 
-func (m call) uses() []string { return []string{m.client + "." + m.method} }
+func (cl call) uses() []string { return []string{cl.client + "." + cl.method} }
 
 // do calls the method. The fields of the response are "body", which is the result in JSON, and
 // "error".
-func (m call) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
-	c, err := t.client(m.client)
+func (cl call) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
+	c, err := t.client(cl.client)
 	if err != nil {
 		return nil, err
 	}
-	result, err := m.run(ctx, c, vars)
+	result, err := cl.run(ctx, c, vars)
 	a := make(apidiff.Response)
 	if err != nil {
 		a["error"] = err.Error()

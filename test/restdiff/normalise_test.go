@@ -15,11 +15,11 @@ import (
 // normalise captures variables and makes a response comparable. Names replace the values that
 // belong to the target, such as its identities, those that earlier steps have captured, and masked
 // text.
-func (t *target) normalise(s step, got apidiff.Response, vars variables) apidiff.Response {
+func (tg *target) normalise(s step, got apidiff.Response, vars variables) apidiff.Response {
 	got = withoutCodes(got)
 	known := maps.Clone(vars)
 	a := vars.Capture(s.captures, got[apidiff.Body])
-	own := strings.NewReplacer(t.own...)
+	own := strings.NewReplacer(tg.own...)
 	masks := slices.Concat(s.masks, commonMasks())
 	for field, text := range got {
 		if field == apidiff.Body && s.repeats {

@@ -19,16 +19,16 @@ const responseTimeout = 60 * time.Second
 // play runs the steps of a case against a target. The fields of a response are "status", "header
 // X", "trailer X", "body", "framing", "cut" if the body had not ended in time, and "aborted" if the
 // server broke it off. An error means that a step got no response.
-func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error) {
-	t.front.begin()
+func play(ctx context.Context, tg *target, c testCase) ([]apidiff.Response, error) {
+	tg.front.begin()
 	vars := make(variables)
 	var answers []apidiff.Response
 	for _, s := range c.steps {
-		got, err := t.send(ctx, s, vars)
+		got, err := tg.send(ctx, s, vars)
 		if err != nil {
 			return answers, fmt.Errorf("%s: %w", s.label, err)
 		}
-		answers = append(answers, t.normalise(s, got, vars))
+		answers = append(answers, tg.normalise(s, got, vars))
 	}
 	return answers, nil
 }
@@ -42,18 +42,18 @@ type reply struct {
 }
 
 // send sends the request of a step and reads the response.
-func (t *target) send(ctx context.Context, s step, vars variables) (reply, error) {
+func (tg *target) send(ctx context.Context, s step, vars variables) (reply, error) {
 	limit := responseTimeout
 	if s.cut > 0 {
 		limit = s.cut
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	req, err := t.request(ctx, s, vars)
+	req, err := tg.request(ctx, s, vars)
 	if err != nil {
 		return reply{}, err
 	}
-	resp, err := t.front.client().Do(req)
+	resp, err := tg.front.client().Do(req)
 	if s.cut > 0 && errors.Is(err, context.DeadlineExceeded) { // before the headers
 		return reply{Response: &http.Response{}, cut: true}, nil
 	}
@@ -70,7 +70,7 @@ func (t *target) send(ctx context.Context, s step, vars variables) (reply, error
 	return reply{resp, string(got), cut, aborted}, nil
 }
 
-func (t *target) request(ctx context.Context, s step, vars variables) (*http.Request, error) {
+func (tg *target) request(ctx context.Context, s step, vars variables) (*http.Request, error) {
 	var body io.Reader
 	var contentType string
 	if s.body != nil {
@@ -78,7 +78,7 @@ func (t *target) request(ctx context.Context, s step, vars variables) (*http.Req
 		raw, contentType = s.body(vars)
 		body = bytes.NewReader(raw)
 	}
-	base := t.front.next()
+	base := tg.front.next()
 	url := base + "/api/v0/" + vars.Fill(s.command)
 	if query := vars.Query(s.params); query != "" {
 		url += "?" + query

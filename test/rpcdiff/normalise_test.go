@@ -14,10 +14,10 @@ import (
 // normalise captures variables and makes a response comparable. Names replace the values that
 // belong to the target, such as its identity, those that earlier steps have captured, and masked
 // text.
-func (t *target) normalise(s step, r reply, vars variables) apidiff.Response {
+func (tg *target) normalise(s step, r reply, vars variables) apidiff.Response {
 	known := maps.Clone(vars)
 	a := vars.Capture(s.captures, r.body)
-	own := strings.NewReplacer(t.own...)
+	own := strings.NewReplacer(tg.own...)
 	clean := func(text string) string {
 		// Protobuf puts either kind of space into its errors, by chance.
 		return strings.ReplaceAll(own.Replace(known.Names(text)), "\u00a0", " ")

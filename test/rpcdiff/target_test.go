@@ -42,13 +42,13 @@ func newTurns(bases ...string) *roundRobin {
 	return &roundRobin{bases: bases, http: newClient()}
 }
 
-func (f *roundRobin) begin()               { f.turn = 0 }
-func (f *roundRobin) hides() []string      { return nil }
-func (f *roundRobin) client() *http.Client { return f.http }
+func (r *roundRobin) begin()               { r.turn = 0 }
+func (r *roundRobin) hides() []string      { return nil }
+func (r *roundRobin) client() *http.Client { return r.http }
 
-func (f *roundRobin) next() string {
-	base := f.bases[f.turn%len(f.bases)]
-	f.turn++
+func (r *roundRobin) next() string {
+	base := r.bases[r.turn%len(r.bases)]
+	r.turn++
 	return base
 }
 

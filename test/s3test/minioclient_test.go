@@ -14,7 +14,8 @@ import (
 
 // shellWithMC returns a function that runs a script in a folder of its own. There mc has an alias
 // for a server.
-func shellWithMC(t *testing.T, alias string, s target, env ...string) func(string) (string, error) {
+func shellWithMC(t *testing.T, alias string, tg target,
+	env ...string) func(string) (string, error) {
 	dir := t.TempDir()
 	testkit.Must(t, os.Symlink(programOfMinIO(t, "mc"), filepath.Join(dir, "mc")))
 	testkit.Must(t, os.Symlink(itest.Underlay(t), filepath.Join(dir, "underlay")))
@@ -22,7 +23,7 @@ func shellWithMC(t *testing.T, alias string, s target, env ...string) func(strin
 	shell := func(script string) (string, error) {
 		return run(t, env, "bash", "-euo", "pipefail", "-c", "cd; "+script)
 	}
-	must(shell(fmt.Sprintf("mc alias set %s %s %s '%s'", alias, s.url, s.key.ID, s.key.Secret)))(t)
+	must(shell(fmt.Sprintf("mc alias set %s %s %s '%s'", alias, tg.url, tg.key.ID, tg.key.Secret)))(t)
 	return shell
 }
 

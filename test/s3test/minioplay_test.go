@@ -71,12 +71,12 @@ func (p probe) label() string {
 }
 
 // play sends the requests of a case, and returns the comparable parts of the responses.
-func (s target) play(t *testing.T, name string, probes []probe) (answers []apidiff.Response) {
-	bucket := strings.ToLower(s.name) + "-" + name
+func (tg target) play(t *testing.T, name string, probes []probe) (answers []apidiff.Response) {
+	bucket := strings.ToLower(tg.name) + "-" + name
 	var upload, version string
 	for _, p := range probes {
 		fill := strings.NewReplacer("$B", bucket, "$U", upload, "$V", version).Replace
-		r := s.request(t, p, bucket, fill)
+		r := tg.request(t, p, bucket, fill)
 		r.Close = true // MinIO closes some connections without notice
 		response := must(http.DefaultTransport.RoundTrip(r))(t)
 		body := string(must(io.ReadAll(response.Body))(t))
@@ -95,11 +95,11 @@ func (s target) play(t *testing.T, name string, probes []probe) (answers []apidi
 	return answers
 }
 
-func (s target) request(t *testing.T, p probe, bucket string,
+func (tg target) request(t *testing.T, p probe, bucket string,
 	fill func(string) string) *http.Request {
 	method, path, _ := strings.Cut(fill(p.line), " ")
 	if p.how == byForm {
-		return s.form(t, p, bucket, path[1:])
+		return tg.form(t, p, bucket, path[1:])
 	}
 	if rest, absolute := strings.CutPrefix(path, "//"); absolute {
 		path = "/" + rest
@@ -112,8 +112,8 @@ func (s target) request(t *testing.T, p probe, bucket string,
 	}
 	const payload = "UNSIGNED-PAYLOAD"
 	body, where := fill(p.body), cmp.Or(p.region, region)
-	r := newRequest(t, s.url, method+" "+path, body, headers...)
-	key := aws.Credentials{AccessKeyID: s.key.ID, SecretAccessKey: s.key.Secret}
+	r := newRequest(t, tg.url, method+" "+path, body, headers...)
+	key := aws.Credentials{AccessKeyID: tg.key.ID, SecretAccessKey: tg.key.Secret}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	switch p.how {
 	case inHeaders:
@@ -132,9 +132,9 @@ func (s target) request(t *testing.T, p probe, bucket string,
 	return r
 }
 
-func (s target) form(t *testing.T, p probe, bucket, key string) *http.Request {
+func (tg target) form(t *testing.T, p probe, bucket, key string) *http.Request {
 	fields := make(map[string]string)
-	signer := s3.NewPresignClient(user{key: s.key}.at(s.url).Client)
+	signer := s3.NewPresignClient(user{key: tg.key}.at(tg.url).Client)
 	signed := must(signer.PresignPostObject(t.Context(),
 		&s3.PutObjectInput{Bucket: &bucket, Key: &key}, func(o *s3.PresignPostOptions) {
 			o.ClientOptions = append(o.ClientOptions,
@@ -153,7 +153,7 @@ func (s target) form(t *testing.T, p probe, bucket, key string) *http.Request {
 	}
 	fmt.Fprint(must(w.CreateFormFile("file", "name"))(t), p.body)
 	testkit.Must(t, w.Close())
-	return newRequest(t, s.url, "POST /"+bucket, body.String(),
+	return newRequest(t, tg.url, "POST /"+bucket, body.String(),
 		"Content-Type: "+w.FormDataContentType())
 }
 

@@ -107,43 +107,43 @@ type outsider struct {
 }
 
 // get returns a response with its status, or the error.
-func (v outsider) get(method, url string, headers ...string) string {
-	return exchange(v.t, newRequest(v.t, url, method+" ", "", headers...))
+func (o outsider) get(method, url string, headers ...string) string {
+	return exchange(o.t, newRequest(o.t, url, method+" ", "", headers...))
 }
 
 // onEachPeer joins the results for all peers.
-func (v outsider) onEachPeer(f func(*itest.Peer) string) (all string) {
-	for _, p := range v.Peers {
+func (o outsider) onEachPeer(f func(*itest.Peer) string) (all string) {
+	for _, p := range o.Peers {
 		all += f(p) + "\n"
 	}
 	return all
 }
 
-func (v outsider) api(method string, paths ...string) string {
-	return v.onEachPeer(func(p *itest.Peer) (all string) {
+func (o outsider) api(method string, paths ...string) string {
+	return o.onEachPeer(func(p *itest.Peer) (all string) {
 		for _, path := range paths {
-			all += v.get(method, p.API+path)
+			all += o.get(method, p.API+path)
 		}
 		return all
 	})
 }
 
 // pinned returns the CIDs of all pins.
-func (v outsider) pinned() (all []string) {
-	for cid := range must(v.Peers[0].Allocations())(v.t) {
+func (o outsider) pinned() (all []string) {
+	for cid := range must(o.Peers[0].Allocations())(o.t) {
 		all = append(all, cid)
 	}
 	return all
 }
 
 // gateway returns all pinned content, and that of each guess which a peer has.
-func (v outsider) gateway() (all string) {
-	for _, cid := range v.pinned() {
-		all += v.get("GET", v.Peers[0].Gateway+"/ipfs/"+cid+"?format=car")
+func (o outsider) gateway() (all string) {
+	for _, cid := range o.pinned() {
+		all += o.get("GET", o.Peers[0].Gateway+"/ipfs/"+cid+"?format=car")
 	}
-	return all + v.onEachPeer(func(p *itest.Peer) (found string) {
-		for _, cid := range v.guesses {
-			got := v.get("GET", p.Gateway+"/ipfs/"+cid, "Cache-Control: only-if-cached")
+	return all + o.onEachPeer(func(p *itest.Peer) (found string) {
+		for _, cid := range o.guesses {
+			got := o.get("GET", p.Gateway+"/ipfs/"+cid, "Cache-Control: only-if-cached")
 			if strings.HasPrefix(got, "200") {
 				found += got
 			}
@@ -153,35 +153,35 @@ func (v outsider) gateway() (all string) {
 }
 
 // routing checks that each peer names providers for the public object, and for no other pin.
-func (v outsider) routing(public string) {
-	for _, p := range v.Peers {
-		for _, cid := range append(v.pinned(), v.guesses...) {
-			got := v.get("GET", p.Gateway+"/routing/v1/providers/"+cid)
+func (o outsider) routing(public string) {
+	for _, p := range o.Peers {
+		for _, cid := range append(o.pinned(), o.guesses...) {
+			got := o.get("GET", p.Gateway+"/routing/v1/providers/"+cid)
 			want := `{"Providers":[]}`
 			if cid == public {
 				want = "/dns4/gw.example.org/tcp/443/tls/http"
 			}
 			if !strings.Contains(got, want) {
-				v.t.Errorf("%s: got %q for the providers of %s, want %s", p.Name, got, cid, want)
+				o.t.Errorf("%s: got %q for the providers of %s, want %s", p.Name, got, cid, want)
 			}
 		}
 	}
 }
 
 // bitswap returns the blocks that a stock node gets for the pins.
-func (v outsider) bitswap() (all string) {
-	env := []string{"IPFS_PATH=" + v.t.TempDir(), "IPFS_TELEMETRY=off"}
-	ipfs := func(args ...string) (string, error) { return run(v.t, env, itest.Kubo(v.t), args...) }
-	must(ipfs("init", "--profile=test,autoconf-off"))(v.t)
-	ctx, stop := context.WithCancel(v.t.Context())
-	daemon := exec.CommandContext(ctx, itest.Kubo(v.t), "daemon", "--routing=none")
+func (o outsider) bitswap() (all string) {
+	env := []string{"IPFS_PATH=" + o.t.TempDir(), "IPFS_TELEMETRY=off"}
+	ipfs := func(args ...string) (string, error) { return run(o.t, env, itest.Kubo(o.t), args...) }
+	must(ipfs("init", "--profile=test,autoconf-off"))(o.t)
+	ctx, stop := context.WithCancel(o.t.Context())
+	daemon := exec.CommandContext(ctx, itest.Kubo(o.t), "daemon", "--routing=none")
 	daemon.Env = env
-	testkit.Must(v.t, daemon.Start())
+	testkit.Must(o.t, daemon.Start())
 	defer func() { stop(); _ = daemon.Wait() }() // it is killed
-	for _, p := range v.Peers {
+	for _, p := range o.Peers {
 		var node struct{ Addresses []string }
-		testkit.Must(v.t, json.Unmarshal([]byte(must(p.NodeRPC("id"))(v.t)), &node))
-		itest.Eventually(v.t, time.Minute, func() error {
+		testkit.Must(o.t, json.Unmarshal([]byte(must(p.NodeRPC("id"))(o.t)), &node))
+		itest.Eventually(o.t, time.Minute, func() error {
 			if _, err := os.Stat(filepath.Join(env[0][len("IPFS_PATH="):], "api")); err != nil {
 				return err
 			}
@@ -189,15 +189,15 @@ func (v outsider) bitswap() (all string) {
 			return err
 		})
 	}
-	for _, cid := range v.pinned() {
-		all += must(ipfs("dag", "export", "--timeout=1m", cid))(v.t)
+	for _, cid := range o.pinned() {
+		all += must(ipfs("dag", "export", "--timeout=1m", cid))(o.t)
 	}
 	return all
 }
 
 // events returns all events up to that of the last pin.
-func (v outsider) events(last string) (all string) {
-	err := v.cluster.api.Events(v.t.Context(), client.EventOptions{Since: "0"},
+func (o outsider) events(last string) (all string) {
+	err := o.cluster.api.Events(o.t.Context(), client.EventOptions{Since: "0"},
 		func(_ client.Event, raw []byte) error {
 			all += string(raw)
 			if strings.Contains(string(raw), last) {
@@ -205,13 +205,13 @@ func (v outsider) events(last string) (all string) {
 			}
 			return nil
 		})
-	refused(nil, err)(v.t, "EOF")
+	refused(nil, err)(o.t, "EOF")
 	return all
 }
 
 // files returns the files below a directory whose paths match a pattern, with their names.
-func (v outsider) files(dir, pattern string) (all string) {
-	testkit.Must(v.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+func (o outsider) files(dir, pattern string) (all string) {
+	testkit.Must(o.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() && regexp.MustCompile(pattern).MatchString(path) {
 			content, _ := os.ReadFile(path) // a peer may have removed it
 			all += path + string(content)
@@ -234,27 +234,27 @@ func unpacked(text string) string {
 func accessRoutes(t *testing.T, c *cluster, u user, private []markedObject) {
 	public := newMarked(*u.makeBucket(t, "open"), "public-68d1f5ab", 1)
 	public.put(t, u, "")
-	v := outsider{c, t, []string{public.guess()}}
+	o := outsider{c, t, []string{public.guess()}}
 	for _, m := range private {
-		v.guesses = append(v.guesses, m.guess())
+		o.guesses = append(o.guesses, m.guess())
 	}
 	dir := t.TempDir()
 	c.underlay(t, "backup", filepath.Join(dir, "backup"))
 	c.underlay(t, "export", filepath.Join(dir, "export"))
-	refs := v.onEachPeer(func(p *itest.Peer) string { return must(p.NodeRPC("refs/local"))(t) })
+	refs := o.onEachPeer(func(p *itest.Peer) string { return must(p.NodeRPC("refs/local"))(t) })
 	for route, seen := range map[string]string{
-		"logs":          v.files(c.Dir, `underlay\.log$`), // before the guesses
-		"the gateway":   v.gateway(),
-		"bitswap":       v.bitswap(),
-		"RPC":           v.api("POST", "/api/v0/pin/ls?names=true"),
+		"logs":          o.files(c.Dir, `underlay\.log$`), // before the guesses
+		"the gateway":   o.gateway(),
+		"bitswap":       o.bitswap(),
+		"RPC":           o.api("POST", "/api/v0/pin/ls?names=true"),
 		"blocks":        refs,
-		"REST":          v.api("GET", "/pins", "/allocations", "/buckets", "/metrics"),
-		"events":        v.events(public.guess()),
-		"the audit log": v.api("GET", "/audit?limit=1000"),
-		"the console":   v.api("GET", "/ui/pins", "/ui/", "/ui/history", "/ui/buckets/open"),
-		"packs":         v.files(c.Dir, "/packs/"),
-		"a backup":      unpacked(v.files(dir, "backup$")),
-		"an export":     unpacked(v.files(dir, "/export/")),
+		"REST":          o.api("GET", "/pins", "/allocations", "/buckets", "/metrics"),
+		"events":        o.events(public.guess()),
+		"the audit log": o.api("GET", "/audit?limit=1000"),
+		"the console":   o.api("GET", "/ui/pins", "/ui/", "/ui/history", "/ui/buckets/open"),
+		"packs":         o.files(c.Dir, "/packs/"),
+		"a backup":      unpacked(o.files(dir, "backup$")),
+		"an export":     unpacked(o.files(dir, "/export/")),
 	} {
 		shows := func(m markedObject) (found []string) {
 			return slices.DeleteFunc(m.traces(), func(s string) bool { return !strings.Contains(seen, s) })
@@ -268,7 +268,7 @@ func accessRoutes(t *testing.T, c *cluster, u user, private []markedObject) {
 			}
 		}
 	}
-	v.routing(public.guess())
+	o.routing(public.guess())
 }
 
 // s3Routes tries the S3 API as a stranger, as another account, and with a link after its end.
@@ -307,10 +307,10 @@ func consoleOfOthers(t *testing.T, c *cluster, m markedObject) {
 	c.As(admin)
 	c.api = must(client.New(client.Options{URL: c.Peers[0].API, Token: admin}))(t)
 	t.Cleanup(c.api.Close)
-	v := outsider{cluster: c, t: t}
+	o := outsider{cluster: c, t: t}
 	for account, sees := range map[string]bool{"owner": true, "other": false} {
 		token := grant(api.GrantRequest{Name: account, For: account, Scopes: []string{"add", "pin"}})
-		page := v.get("GET", c.Peers[0].API+"/ui/buckets/vault", "Authorization: Bearer "+token)
+		page := o.get("GET", c.Peers[0].API+"/ui/buckets/vault", "Authorization: Bearer "+token)
 		if strings.Contains(page, m.key) != sees {
 			t.Errorf("the console of %s: got %.200q, want that it shows the object: %t", account, page, sees)
 		}

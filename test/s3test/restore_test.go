@@ -35,11 +35,11 @@ type laterChange struct {
 func TestRestoreOnlyGoesForward(t *testing.T) {
 	t.Parallel()
 	c := start(t, "", "--peers", "1")
-	s := restoreRig{t, c, c.newUser(t, "--for=owner")}
+	r := restoreRig{t, c, c.newUser(t, "--for=owner")}
 	rows := slices.Concat(forwardVersions(), forwardBuckets(), forwardNames())
 	changes, checks := make([]func(), len(rows)), make([]func(restoreRig), len(rows))
 	for i, row := range rows {
-		changes[i], checks[i] = row.play(s)
+		changes[i], checks[i] = row.play(r)
 	}
 	file := filepath.Join(t.TempDir(), "backup")
 	c.underlay(t, "backup", file)
@@ -51,7 +51,7 @@ func TestRestoreOnlyGoesForward(t *testing.T) {
 		c.underlay(t, "gc")
 		for i, row := range rows {
 			t.Run(row.name, func(t *testing.T) {
-				if checks[i](restoreRig{t, c, s.u}); round == 0 {
+				if checks[i](restoreRig{t, c, r.u}); round == 0 {
 					contains(t, out, row.plan)
 				}
 			})
@@ -59,36 +59,36 @@ func TestRestoreOnlyGoesForward(t *testing.T) {
 	}
 }
 
-func (s restoreRig) lockedBucket(name string) *string {
-	must(s.u.CreateBucket(s.Context(), &s3.CreateBucketInput{Bucket: &name,
-		ObjectLockEnabledForBucket: new(true)}))(s)
+func (r restoreRig) lockedBucket(name string) *string {
+	must(r.u.CreateBucket(r.Context(), &s3.CreateBucketInput{Bucket: &name,
+		ObjectLockEnabledForBucket: new(true)}))(r)
 	return &name
 }
 
 func inYears(n int) time.Time { return time.Date(2100+n, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-func (s restoreRig) retain(b *string, key, version string, years int) {
-	must(s.u.PutObjectRetention(s.Context(), &s3.PutObjectRetentionInput{Bucket: b, Key: &key,
+func (r restoreRig) retain(b *string, key, version string, years int) {
+	must(r.u.PutObjectRetention(r.Context(), &s3.PutObjectRetentionInput{Bucket: b, Key: &key,
 		VersionId: &version, Retention: &types.ObjectLockRetention{
-			Mode: types.ObjectLockRetentionModeCompliance, RetainUntilDate: new(inYears(years))}}))(s)
+			Mode: types.ObjectLockRetentionModeCompliance, RetainUntilDate: new(inYears(years))}}))(r)
 }
 
 // write stores a version whose content is unique to the bucket, and returns its ID.
-func (s restoreRig) write(b *string, key, text string) string {
-	out := must(s.u.put(s, b, key, []byte(strings.Repeat(*b+" ", 20)+text)))(s)
+func (r restoreRig) write(b *string, key, text string) string {
+	out := must(r.u.put(r, b, key, []byte(strings.Repeat(*b+" ", 20)+text)))(r)
 	return aws.ToString(out.(*s3.PutObjectOutput).VersionId)
 }
 
 // versions describes all versions of a bucket, latest first, as their text and their lock.
-func (s restoreRig) versions(b *string) string {
+func (r restoreRig) versions(b *string) string {
 	var all []string
-	list := must(s.u.ListObjectVersions(s.Context(), &s3.ListObjectVersionsInput{Bucket: b}))(s)
+	list := must(r.u.ListObjectVersions(r.Context(), &s3.ListObjectVersionsInput{Bucket: b}))(r)
 	for _, v := range list.Versions {
-		out := must(s.u.GetObject(s.Context(),
-			&s3.GetObjectInput{Bucket: b, Key: v.Key, VersionId: v.VersionId}))(s)
+		out := must(r.u.GetObject(r.Context(),
+			&s3.GetObjectInput{Bucket: b, Key: v.Key, VersionId: v.VersionId}))(r)
 		var content bytes.Buffer
-		must(content.ReadFrom(out.Body))(s)
-		testkit.Must(s, out.Body.Close())
+		must(content.ReadFrom(out.Body))(r)
+		testkit.Must(r, out.Body.Close())
 		text := strings.ReplaceAll(content.String(), *b+" ", "")
 		if until := out.ObjectLockRetainUntilDate; until != nil {
 			text += fmt.Sprint("+", until.Year()-2100)
@@ -103,27 +103,27 @@ func (s restoreRig) versions(b *string) string {
 
 // act plays steps on one key: "a" writes that version, "a+1" retains it for a year, "a+held" puts
 // it on legal hold, "-a" deletes it, "-" adds a delete marker, and "lock" turns object lock on.
-func (s restoreRig) act(b *string, key, steps string, ids map[string]string) {
+func (r restoreRig) act(b *string, key, steps string, ids map[string]string) {
 	for step := range strings.FieldsSeq(steps) {
 		version, lock, _ := strings.Cut(step, "+")
 		switch {
 		case step == "lock":
-			must(s.u.PutBucketVersioning(s.Context(), &s3.PutBucketVersioningInput{Bucket: b,
-				VersioningConfiguration: &types.VersioningConfiguration{Status: "Enabled"}}))(s)
-			must(s.u.PutObjectLockConfiguration(s.Context(), &s3.PutObjectLockConfigurationInput{Bucket: b,
-				ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: "Enabled"}}))(s)
+			must(r.u.PutBucketVersioning(r.Context(), &s3.PutBucketVersioningInput{Bucket: b,
+				VersioningConfiguration: &types.VersioningConfiguration{Status: "Enabled"}}))(r)
+			must(r.u.PutObjectLockConfiguration(r.Context(), &s3.PutObjectLockConfigurationInput{Bucket: b,
+				ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: "Enabled"}}))(r)
 		case step == "-":
-			must(s.u.remove(s, b, key))(s)
+			must(r.u.remove(r, b, key))(r)
 		case step[0] == '-':
-			must(s.u.DeleteObject(s.Context(),
-				&s3.DeleteObjectInput{Bucket: b, Key: &key, VersionId: new(ids[step[1:]])}))(s)
+			must(r.u.DeleteObject(r.Context(),
+				&s3.DeleteObjectInput{Bucket: b, Key: &key, VersionId: new(ids[step[1:]])}))(r)
 		case lock == "held":
-			must(s.u.PutObjectLegalHold(s.Context(), &s3.PutObjectLegalHoldInput{Bucket: b, Key: &key,
-				VersionId: new(ids[version]), LegalHold: &types.ObjectLockLegalHold{Status: "ON"}}))(s)
+			must(r.u.PutObjectLegalHold(r.Context(), &s3.PutObjectLegalHoldInput{Bucket: b, Key: &key,
+				VersionId: new(ids[version]), LegalHold: &types.ObjectLockLegalHold{Status: "ON"}}))(r)
 		case lock != "":
-			s.retain(b, key, ids[version], int(lock[0]-'0'))
+			r.retain(b, key, ids[version], int(lock[0]-'0'))
 		default:
-			if ids[step] = s.write(b, key, step); ids[step] == "" {
+			if ids[step] = r.write(b, key, step); ids[step] == "" {
 				ids[step] = "null"
 			}
 		}
@@ -164,8 +164,8 @@ func forwardVersions() (rows []laterChange) {
 
 func forwardBuckets() []laterChange {
 	return []laterChange{
-		{"new bucket", func(s restoreRig) (func(), func(restoreRig)) {
-			return func() { s.act(s.lockedBucket("newer"), "key", "a a+1 b", map[string]string{}) },
+		{"new bucket", func(r restoreRig) (func(), func(restoreRig)) {
+			return func() { r.act(r.lockedBucket("newer"), "key", "a a+1 b", map[string]string{}) },
 				func(s restoreRig) { same(s, "the versions", s.versions(new("newer")), "a+1") }
 		}, "buckets with object lock: 1 (newer)"},
 		{"bucket of the same name", func(s restoreRig) (func(), func(restoreRig)) {
@@ -201,16 +201,16 @@ func forwardBuckets() []laterChange {
 	}
 }
 
-func forwardBlock(s restoreRig) (func(), func(restoreRig)) {
-	b := s.u.makeBucket(s, "blocked")
-	must(s.u.PutBucketPolicy(s.Context(), &s3.PutBucketPolicyInput{Bucket: b, Policy: new(`{"Statement":
+func forwardBlock(r restoreRig) (func(), func(restoreRig)) {
+	b := r.u.makeBucket(r, "blocked")
+	must(r.u.PutBucketPolicy(r.Context(), &s3.PutBucketPolicyInput{Bucket: b, Policy: new(`{"Statement":
 		[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::blocked/*"}]}`),
-	}))(s)
+	}))(r)
 	return func() {
-			must(s.u.DeleteBucketPolicy(s.Context(), &s3.DeleteBucketPolicyInput{Bucket: b}))(s)
-			must(s.u.PutPublicAccessBlock(s.Context(), &s3.PutPublicAccessBlockInput{Bucket: b,
+			must(r.u.DeleteBucketPolicy(r.Context(), &s3.DeleteBucketPolicyInput{Bucket: b}))(r)
+			must(r.u.PutPublicAccessBlock(r.Context(), &s3.PutPublicAccessBlockInput{Bucket: b,
 				PublicAccessBlockConfiguration: &types.PublicAccessBlockConfiguration{
-					BlockPublicPolicy: new(true)}}))(s)
+					BlockPublicPolicy: new(true)}}))(r)
 		}, func(s restoreRig) {
 			must(s.u.GetPublicAccessBlock(s.Context(), &s3.GetPublicAccessBlockInput{Bucket: b}))(s)
 			refused(s.u.GetBucketPolicy(s.Context(), &s3.GetBucketPolicyInput{Bucket: b}))(s,

@@ -21,24 +21,24 @@ import (
 )
 
 // publish makes a text the current version of a name, and returns the name.
-func (s restoreRig) publish(label, text string) api.Name {
-	cid := must(s.Peers[0].Add([]byte(label+text), "pin=false&cid-version=1"))(s)
-	return must(s.api.ChangeName(s.Context(), label, api.NameRequest{Cid: cid}))(s)
+func (r restoreRig) publish(label, text string) api.Name {
+	cid := must(r.Peers[0].Add([]byte(label+text), "pin=false&cid-version=1"))(r)
+	return must(r.api.ChangeName(r.Context(), label, api.NameRequest{Cid: cid}))(r)
 }
 
 // record returns the sequence number and the target of a name.
-func (s restoreRig) record(name string) (uint64, string) {
+func (r restoreRig) record(name string) (uint64, string) {
 	var found struct{ Extra []byte }
-	testkit.Must(s,
-		json.Unmarshal([]byte(must(s.Peers[0].RPC("routing/get", "/ipns/"+name))(s)), &found))
-	rec := must(ipns.UnmarshalRecord(found.Extra))(s)
-	return must(rec.Sequence())(s), must(rec.Value())(s).String()
+	testkit.Must(r,
+		json.Unmarshal([]byte(must(r.Peers[0].RPC("routing/get", "/ipns/"+name))(r)), &found))
+	rec := must(ipns.UnmarshalRecord(found.Extra))(r)
+	return must(rec.Sequence())(r), must(rec.Value())(r).String()
 }
 
-func (s restoreRig) expectGateway(address string, want int) {
-	s.Helper()
-	if got := must(s.Peers[0].Try(http.MethodGet, s.Peers[0].Gateway+address, ""))(s); got != want {
-		s.Errorf("%s: status %d, want %d", address, got, want)
+func (r restoreRig) expectGateway(address string, want int) {
+	r.Helper()
+	if got := must(r.Peers[0].Try(http.MethodGet, r.Peers[0].Gateway+address, ""))(r); got != want {
+		r.Errorf("%s: status %d, want %d", address, got, want)
 	}
 }
 
@@ -47,7 +47,7 @@ const emptyFolder = "/ipfs/bafyaabakaieac"
 // outranks returns a row for a name whose record must lead to a target, and win over all earlier
 // ones.
 func outranks(title string, before func(restoreRig) (name, target string),
-	after func(s restoreRig, name string) string) laterChange {
+	after func(r restoreRig, name string) string) laterChange {
 	return laterChange{title, func(s restoreRig) (func(), func(restoreRig)) {
 		name, want := before(s)
 		var last uint64
@@ -65,8 +65,8 @@ func outranks(title string, before func(restoreRig) (name, target string),
 
 func forwardNames() []laterChange {
 	first := func(label string) func(restoreRig) (string, string) {
-		return func(s restoreRig) (string, string) {
-			n := s.publish(label, "saved")
+		return func(r restoreRig) (string, string) {
+			n := r.publish(label, "saved")
 			return n.IPNS, "/ipfs/" + n.Current().Cid
 		}
 	}
@@ -115,15 +115,15 @@ func forwardNames() []laterChange {
 }
 
 // forwardStoredRecord is about the record of a client, whose key the cluster does not have.
-func forwardStoredRecord(s restoreRig) (func(), func(restoreRig)) {
+func forwardStoredRecord(r restoreRig) (func(), func(restoreRig)) {
 	key, _, err := crypto.GenerateEd25519Key(nil)
-	testkit.Must(s, err)
-	name := ipns.NameFromPeer(must(peer.IDFromPrivateKey(key))(s)).String()
+	testkit.Must(r, err)
+	name := ipns.NameFromPeer(must(peer.IDFromPrivateKey(key))(r)).String()
 	put := func(sequence uint64) {
-		rec := must(ipns.NewRecord(key, must(path.NewPath(emptyFolder))(s), sequence,
-			time.Now().Add(time.Hour), time.Minute))(s)
-		must(s.Peers[0].Upload("routing/put?allow-offline=true&arg=/ipns/"+name,
-			must(ipns.MarshalRecord(rec))(s)))(s)
+		rec := must(ipns.NewRecord(key, must(path.NewPath(emptyFolder))(r), sequence,
+			time.Now().Add(time.Hour), time.Minute))(r)
+		must(r.Peers[0].Upload("routing/put?allow-offline=true&arg=/ipns/"+name,
+			must(ipns.MarshalRecord(rec))(r)))(r)
 	}
 	put(1)
 	return func() { put(2) }, func(s restoreRig) {
@@ -145,30 +145,30 @@ func TestRestoreAfterALoss(t *testing.T) {
 	lost.publish("page", "later")
 	last, _ := lost.record(saved.IPNS)
 
-	s := restoreRig{T: t,
+	r := restoreRig{T: t,
 		cluster: startWithSecret(t, string(must(os.ReadFile(filepath.Join(lost.Dir, "secret")))(t)), "1")}
 	refuses := func(s restoreRig, says string, args ...string) {
 		t.Helper()
 		args = append([]string{"restore", file, "--api", s.Peers[0].API}, args...)
 		refused(run(t, nil, itest.Underlay(t), args...))(t, says)
 	}
-	refuses(s, "no such account", "--bucket=vault")
-	refuses(s, "no bucket", "--bucket=none")
-	refuses(s, "no published name", "--name=none")
-	refuses(s, "no pin of", "--pin="+itest.InlineCID("none"))
-	refuses(s, "only as the content of", "--pin="+saved.Current().Cid)
-	refuses(s, "--name is empty", "--name=", "--force")
-	s.publish("page", "of another key")
-	refuses(s, "leads to another name", "--name=page", "--force")
-	s.underlay(t, "names", "rm", "page")
-	refuses(s, "another key is called so", "--name=page")
-	must(s.Peers[0].RPC("key/rm", "page"))(t)
-	s.underlay(t, "restore", file, "--name=page")
-	if sequence, target := s.record(saved.IPNS); sequence <= last ||
+	refuses(r, "no such account", "--bucket=vault")
+	refuses(r, "no bucket", "--bucket=none")
+	refuses(r, "no published name", "--name=none")
+	refuses(r, "no pin of", "--pin="+itest.InlineCID("none"))
+	refuses(r, "only as the content of", "--pin="+saved.Current().Cid)
+	refuses(r, "--name is empty", "--name=", "--force")
+	r.publish("page", "of another key")
+	refuses(r, "leads to another name", "--name=page", "--force")
+	r.underlay(t, "names", "rm", "page")
+	refuses(r, "another key is called so", "--name=page")
+	must(r.Peers[0].RPC("key/rm", "page"))(t)
+	r.underlay(t, "restore", file, "--name=page")
+	if sequence, target := r.record(saved.IPNS); sequence <= last ||
 		target != "/ipfs/"+saved.Current().Cid {
 		t.Errorf("got %s at %d, want the saved version after %d", target, sequence, last)
 	}
-	s.publish("page", "with the restored key")
+	r.publish("page", "with the restored key")
 
 	lost.write(b, "key", "later")
 	lost.write(b, "secret-name", "later")

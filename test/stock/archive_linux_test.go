@@ -35,16 +35,16 @@ const (
 func shrunk(t testing.TB, full int) int { return full / testkit.EnvInt(t, "MIRROR_SHRINK", 1) }
 
 // kuboOrigin starts a stock kubo that announces only the roots of its pins.
-func (n *imitation) kuboOrigin() *machine {
-	m := n.kubo(map[string]any{"Routing.Type": "dhtclient", "Provide.Strategy": "roots"})
-	m.awaitNodes(len(n.servers))
+func (im *imitation) kuboOrigin() *machine {
+	m := im.kubo(map[string]any{"Routing.Type": "dhtclient", "Provide.Strategy": "roots"})
+	m.awaitNodes(len(im.servers))
 	return m
 }
 
 // origin starts a lone peer.
-func (n *imitation) origin() *machine {
-	m := n.cluster(1, "--ipfs", "Routing.Type=autoclient")[0]
-	m.awaitNodes(len(n.servers))
+func (im *imitation) origin() *machine {
+	m := im.cluster(1, "--ipfs", "Routing.Type=autoclient")[0]
+	m.awaitNodes(len(im.servers))
 	return m
 }
 

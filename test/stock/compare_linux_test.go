@@ -65,37 +65,37 @@ func BenchmarkPublicNetwork(b *testing.B) {
 	}
 }
 
-func startOurs(n *imitation) contender {
-	peers := n.cluster(5)
+func startOurs(im *imitation) contender {
+	peers := im.cluster(5)
 	return contender{entry: peers[0], machines: peers}
 }
 
-func startKubo(n *imitation) contender {
-	m := n.kubo(nil)
+func startKubo(im *imitation) contender {
+	m := im.kubo(nil)
 	return contender{entry: m, machines: []*machine{m}}
 }
 
 // startStockCluster starts five hosts with kubo and IPFS Cluster. The entry is a proxy.
-func startStockCluster(n *imitation) contender {
+func startStockCluster(im *imitation) contender {
 	c := contender{programs: make(map[*machine]*Process)}
-	service, secret := itest.ClusterService(n.t), "CLUSTER_SECRET="+strings.Repeat("cd", 32)
+	service, secret := itest.ClusterService(im.t), "CLUSTER_SECRET="+strings.Repeat("cd", 32)
 	env := func(m *machine) []string {
 		return []string{"IPFS_CLUSTER_PATH=" + m.dir + ".cluster", secret, "CLUSTER_MDNSINTERVAL=0"}
 	}
 	var peers []string
 	for range 5 {
-		m := n.kubo(nil)
-		run(n.t, env(m), service, "init", "--consensus", "raft")
+		m := im.kubo(nil)
+		run(im.t, env(m), service, "init", "--consensus", "raft")
 		peers, c.machines = append(peers, m.clusterAddress()), append(c.machines, m)
 	}
 	for _, m := range c.machines {
-		run(n.t, env(m), service, "init", "--force", "--consensus", "raft",
+		run(im.t, env(m), service, "init", "--force", "--consensus", "raft",
 			"--peers", strings.Join(peers, ","))
 		m.id()
 	}
 	for _, m := range c.machines {
 		c.programs[m] = m.spawn(".cluster.log", env(m), service, "daemon")
-		n.t.Cleanup(c.programs[m].Kill)
+		im.t.Cleanup(c.programs[m].Kill)
 	}
 	proxy := *c.machines[0]
 	proxy.api, c.entry = "http://127.0.0.1:9095", &proxy

@@ -101,8 +101,8 @@ func (a archive) fill(m *machine, change func(op string, cids []string)) (pins [
 	return pins
 }
 
-func (a archive) onUnderlay(n *imitation) (contender, follower) {
-	origin, source := n.origin(), ""
+func (a archive) onUnderlay(im *imitation) (contender, follower) {
+	origin, source := im.origin(), ""
 	a.fill(origin, func(op string, cids []string) {
 		if len(cids) > 0 {
 			origin.bulk(op, cids)
@@ -110,7 +110,7 @@ func (a archive) onUnderlay(n *imitation) (contender, follower) {
 		}
 	})
 	return contender{machines: []*machine{origin}}, func() (contender, func() func() bool) {
-		p := n.homeCluster(1)[0]
+		p := im.homeCluster(1)[0]
 		return contender{entry: p, machines: []*machine{p}}, func() func() bool {
 			p.startMirror(source, 4*gib)
 			return func() bool { return p.mirror().State == api.MirrorComplete && p.settled() }
@@ -120,35 +120,35 @@ func (a archive) onUnderlay(n *imitation) (contender, follower) {
 
 // onStockCluster starts a cluster of one peer with CRDT. Two settings favour its followers: it
 // batches changes, and broadcasts its state each second instead of each minute.
-func (a archive) onStockCluster(n *imitation) (contender, follower) {
-	m := n.kuboOrigin()
+func (a archive) onStockCluster(im *imitation) (contender, follower) {
+	m := im.kuboOrigin()
 	env := []string{"IPFS_CLUSTER_PATH=" + m.dir + ".cluster", "CLUSTER_MDNSINTERVAL=0"}
-	run(n.t, env, itest.ClusterService(n.t), "init", "--consensus", "crdt")
+	run(im.t, env, itest.ClusterService(im.t), "init", "--consensus", "crdt")
 	service := m.spawn(".cluster.log", append(env, "CLUSTER_CRDT_REBROADCASTINTERVAL=1s",
 		"CLUSTER_CRDT_BATCHING_MAXBATCHAGE=1s",
 		fmt.Sprint("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE=", a.batch)),
-		itest.ClusterService(n.t), "daemon")
-	n.t.Cleanup(service.Kill)
+		itest.ClusterService(im.t), "daemon")
+	im.t.Cleanup(service.Kill)
 	rest := *m
 	rest.api = "http://127.0.0.1:9094"
 	rest.shows("peername", "/id")
 	pins := a.fill(m, rest.changeStockPins)
-	n.awaitLong("the pins of the origin", m.holds(pins))
-	template := n.serveFolder(m.dir+".cluster") + "/service.json"
+	im.awaitLong("the pins of the origin", m.holds(pins))
+	template := im.serveFolder(m.dir+".cluster") + "/service.json"
 	origin := contender{machines: []*machine{m}, programs: map[*machine]*Process{m: service}}
 	return origin, func() (contender, func() func() bool) {
 		var node *machine
-		n.atHome(func() { node = n.kubo(nil) })
-		node.awaitNodes(len(n.servers))
+		im.atHome(func() { node = im.kubo(nil) })
+		node.awaitNodes(len(im.servers))
 		c := contender{entry: node, machines: []*machine{node}, programs: map[*machine]*Process{}}
 		return c, func() func() bool {
 			c.programs[node] = node.spawn(".follow.log", []string{
 				"IPFS_CLUSTER_PATH=" + node.dir + ".follow", "CLUSTER_PEERADDRESSES=" + m.clusterAddress(),
 				"CLUSTER_CRDT_TRUSTEDPEERS=" + path.Base(m.clusterAddress()),
-			}, itest.ClusterFollow(n.t), "a", "run", "--init", template)
-			c.programs[node].StopAfter(n.t)
+			}, itest.ClusterFollow(im.t), "a", "run", "--init", template)
+			c.programs[node].StopAfter(im.t)
 			holds := node.holds(pins)
-			return func() bool { testkit.Must(n.t, c.programs[node].Check()); return holds() }
+			return func() bool { testkit.Must(im.t, c.programs[node].Check()); return holds() }
 		}
 	}
 }
@@ -187,12 +187,12 @@ func (m *machine) holds(cids []string) func() bool {
 }
 
 // serveFolder returns the URL of a folder for all machines.
-func (n *imitation) serveFolder(dir string) string {
+func (im *imitation) serveFolder(dir string) string {
 	listener, err := net.Listen("tcp", services+":80")
-	testkit.Must(n.t, err)
+	testkit.Must(im.t, err)
 	server := &httptest.Server{Listener: listener,
 		Config: &http.Server{Handler: http.FileServer(http.Dir(dir))}}
 	server.Start()
-	n.t.Cleanup(server.Close)
+	im.t.Cleanup(server.Close)
 	return server.URL
 }

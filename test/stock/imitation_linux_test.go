@@ -52,14 +52,14 @@ func imitate(t testing.TB) *imitation {
 		runInNamespaces(t)
 		return nil
 	}
-	n := &imitation{t: t, dir: t.TempDir(), bootstrap: []string{}}
-	n.env = []string{"HOME=" + n.dir, "XDG_RUNTIME_DIR=" + n.dir, "IPFS_TELEMETRY=off",
+	im := &imitation{t: t, dir: t.TempDir(), bootstrap: []string{}}
+	im.env = []string{"HOME=" + im.dir, "XDG_RUNTIME_DIR=" + im.dir, "IPFS_TELEMETRY=off",
 		"http_proxy=", "https_proxy=", "HTTP_PROXY=", "HTTPS_PROXY="}
-	n.replaceFile("/etc/resolv.conf", "nameserver "+services+"\n") // it refuses at once
-	n.shell(`ip link set lo up; ip addr add ` + services + `/32 dev lo
+	im.replaceFile("/etc/resolv.conf", "nameserver "+services+"\n") // it refuses at once
+	im.shell(`ip link set lo up; ip addr add ` + services + `/32 dev lo
 		echo 1 >/proc/sys/net/ipv4/ip_forward
 		nft 'add table ip net; add chain ip net wall { type filter hook forward priority 0; }'`)
-	return n
+	return im
 }
 
 func runInNamespaces(t testing.TB) {
@@ -83,23 +83,24 @@ func runInNamespaces(t testing.TB) {
 	testkit.Must(t, err)
 }
 
-func (n *imitation) shell(script string) {
-	n.t.Helper()
-	run(n.t, nil, "sh", "-ec", script)
+func (im *imitation) shell(script string) {
+	im.t.Helper()
+	run(im.t, nil, "sh", "-ec", script)
 }
 
 // replaceFile hides a file of the system, for this test only.
-func (n *imitation) replaceFile(path, content string) {
-	n.shell("mount --bind " + writeFile(n.t, n.dir, filepath.Base(path), []byte(content)) + " " + path)
+func (im *imitation) replaceFile(path, content string) {
+	im.shell("mount --bind " + writeFile(im.t, im.dir, filepath.Base(path), []byte(content)) + " " +
+		path)
 }
 
 // cutOff stops all packets between the peers and the other machines, until reconnect.
-func (n *imitation) cutOff() {
-	n.shell(`nft 'add rule ip net wall iifname "peer*" oifname != "peer*" reject'
+func (im *imitation) cutOff() {
+	im.shell(`nft 'add rule ip net wall iifname "peer*" oifname != "peer*" reject'
 		nft 'add rule ip net wall iifname != "peer*" oifname "peer*" reject'`)
 }
 
-func (n *imitation) reconnect() { n.shell("nft flush chain ip net wall") }
+func (im *imitation) reconnect() { im.shell("nft flush chain ip net wall") }
 
 // machine is a host with one IPFS node.
 type machine struct {
@@ -114,52 +115,52 @@ type machine struct {
 
 // newMachine returns a host in a network of its own, because the DHT accepts only a few nodes of
 // one /16.
-func (n *imitation) newMachine(kind string) *machine {
-	n.machines++
-	name, network := fmt.Sprint(kind, n.machines), fmt.Sprintf("45.%d.0", n.machines)
-	m := &machine{imitation: n, name: name, ip: network + ".1", dir: filepath.Join(n.dir, name)}
-	if n.nat {
-		network = fmt.Sprintf("10.0.%d", n.machines)
-		n.shell(fmt.Sprintf(`nft 'add chain ip net in { type nat hook prerouting priority -100; }
+func (im *imitation) newMachine(kind string) *machine {
+	im.machines++
+	name, network := fmt.Sprint(kind, im.machines), fmt.Sprintf("45.%d.0", im.machines)
+	m := &machine{imitation: im, name: name, ip: network + ".1", dir: filepath.Join(im.dir, name)}
+	if im.nat {
+		network = fmt.Sprintf("10.0.%d", im.machines)
+		im.shell(fmt.Sprintf(`nft 'add chain ip net in { type nat hook prerouting priority -100; }
 			add chain ip net out { type nat hook postrouting priority 100; }
 			add rule ip net in iifname != %q ip daddr %s dnat to %s.1
 			add rule ip net out ip saddr %[3]s.1 snat to %[2]s'`, name, m.ip, network))
 	}
 	uplink := ""
-	if n.home != nil {
-		network, uplink = fmt.Sprint("192.168.", n.machines), "nsenter --net="+n.home.namespace()
+	if im.home != nil {
+		network, uplink = fmt.Sprint("192.168.", im.machines), "nsenter --net="+im.home.namespace()
 		m.ip = network + ".1"
 	}
 	m.http = &http.Client{Timeout: 10 * time.Minute, Transport: &http.Transport{
 		DialContext: itest.Namespace(m.namespace()).Dial, MaxIdleConnsPerHost: 16}}
-	n.shell(strings.NewReplacer("NAME", name, "NET", network, "FILE", m.namespace(),
+	im.shell(strings.NewReplacer("NAME", name, "NET", network, "FILE", m.namespace(),
 		"UPLINK", uplink).Replace(`
 		touch FILE; unshare --net=FILE true
 		UPLINK ip link add NAME type veth peer name eth0 netns FILE
 		UPLINK ip addr add NET.2/30 dev NAME; UPLINK ip link set NAME up
 		printf '%s\n' 'link set lo up' 'addr add NET.1/30 dev eth0' 'link set eth0 up' \
 			'route add default via NET.2' | nsenter --net=FILE ip -batch -`))
-	n.t.Cleanup(func() {
+	im.t.Cleanup(func() {
 		if m.run != nil {
 			m.run.Kill()
-			m.run.showFailure(n.t)
+			m.run.showFailure(im.t)
 		}
-		testkit.Must(n.t, unix.Unmount(m.namespace(), unix.MNT_DETACH))
+		testkit.Must(im.t, unix.Unmount(m.namespace(), unix.MNT_DETACH))
 	})
 	return m
 }
 
 // atHome puts the machines that start creates behind a new router. Its NAT forwards no port, and
 // drops the packets of unknown connections.
-func (n *imitation) atHome(start func()) {
-	n.home = n.newMachine("router")
-	run(n.t, nil, "nsenter", "--net="+n.home.namespace(), "sh", "-ec", `
+func (im *imitation) atHome(start func()) {
+	im.home = im.newMachine("router")
+	run(im.t, nil, "nsenter", "--net="+im.home.namespace(), "sh", "-ec", `
 		echo 1 >/proc/sys/net/ipv4/ip_forward
 		nft 'add table ip home; add chain ip home out { type nat hook postrouting priority 100; }
 			add rule ip home out oifname eth0 masquerade
 			add chain ip home in { type filter hook input priority 0; policy drop; }'`)
 	start()
-	n.home = nil
+	im.home = nil
 }
 
 func (m *machine) namespace() string { return m.dir + ".net" }
@@ -175,20 +176,20 @@ func (m *machine) start() { m.run = m.spawn(".log", []string{"IPFS_PATH=" + m.di
 
 // kubo starts a stock kubo with its defaults, except for the services of the real network and some
 // settings.
-func (n *imitation) kubo(settings map[string]any) *machine {
-	m := n.newMachine("kubo")
-	run(n.t, append([]string{"IPFS_PATH=" + m.dir}, n.env...), itest.Kubo(n.t), "init", "-e",
+func (im *imitation) kubo(settings map[string]any) *machine {
+	m := im.newMachine("kubo")
+	run(im.t, append([]string{"IPFS_PATH=" + m.dir}, im.env...), itest.Kubo(im.t), "init", "-e",
 		"--profile=autoconf-off")
 	raw, err := os.ReadFile(filepath.Join(m.dir, "config"))
-	testkit.Must(n.t, err)
+	testkit.Must(im.t, err)
 	var conf map[string]any
-	testkit.Must(n.t, json.Unmarshal(raw, &conf))
-	_, measures := n.t.(*testing.B)
+	testkit.Must(im.t, json.Unmarshal(raw, &conf))
+	_, measures := im.t.(*testing.B)
 	if !measures && !testkit.FaultMode() { // over UDP, it takes half a minute to notice a dead node
 		conf["Swarm"].(map[string]any)["Transports"] = map[string]any{"Network": map[string]any{
 			"QUIC": false, "WebTransport": false, "WebRTCDirect": false}}
 	}
-	for _, some := range []map[string]any{{"Bootstrap": n.bootstrap, "AutoTLS.Enabled": false,
+	for _, some := range []map[string]any{{"Bootstrap": im.bootstrap, "AutoTLS.Enabled": false,
 		"Discovery.MDNS.Enabled": false, "Swarm.DisableNatPortMap": true,
 		"Addresses.Gateway": "/ip4/0.0.0.0/tcp/8080"}, settings} {
 		for key, value := range some {
@@ -200,43 +201,43 @@ func (n *imitation) kubo(settings map[string]any) *machine {
 		}
 	}
 	raw, err = json.Marshal(conf)
-	testkit.Must(n.t, err)
-	writeFile(n.t, m.dir, "config", raw)
-	m.api, m.command = "http://127.0.0.1:5001", []string{itest.Kubo(n.t), "daemon"}
+	testkit.Must(im.t, err)
+	writeFile(im.t, m.dir, "config", raw)
+	m.api, m.command = "http://127.0.0.1:5001", []string{itest.Kubo(im.t), "daemon"}
 	m.start()
 	return m
 }
 
 // startDHT starts the servers of the DHT. The first is the bootstrapper, and the gateway of the
 // second is a delegated router.
-func (n *imitation) startDHT(servers int) {
+func (im *imitation) startDHT(servers int) {
 	for range servers {
-		m := n.kubo(map[string]any{"Routing.Type": "dhtserver"})
-		if n.servers = append(n.servers, m); len(n.servers) == 1 {
-			n.bootstrap = []string{"/ip4/" + m.ip + "/tcp/4001/p2p/" + m.id()}
+		m := im.kubo(map[string]any{"Routing.Type": "dhtserver"})
+		if im.servers = append(im.servers, m); len(im.servers) == 1 {
+			im.bootstrap = []string{"/ip4/" + m.ip + "/tcp/4001/p2p/" + m.id()}
 		}
 	}
-	for _, m := range n.servers {
+	for _, m := range im.servers {
 		m.awaitNodes(servers - 1)
 	}
 }
 
-func (n *imitation) router() string { return "http://" + n.servers[1].ip + ":8080" }
+func (im *imitation) router() string { return "http://" + im.servers[1].ip + ":8080" }
 
 // stranger starts a node that connects only to the providers that it finds. In so small a network,
 // a client of the DHT is connected to everybody, and would get blocks that nobody has announced.
-func (n *imitation) stranger() *machine {
-	m := n.kubo(map[string]any{"Routing.Type": "delegated", "Bootstrap": []string{},
-		"Routing.DelegatedRouters": []string{n.router()}, "Provide.Enabled": false})
+func (im *imitation) stranger() *machine {
+	m := im.kubo(map[string]any{"Routing.Type": "delegated", "Bootstrap": []string{},
+		"Routing.DelegatedRouters": []string{im.router()}, "Provide.Enabled": false})
 	m.id()
 	return m
 }
 
 // cluster starts some peers with their defaults, except for the services of the real network.
-func (n *imitation) cluster(size int, flags ...string) (peers []*machine) {
+func (im *imitation) cluster(size int, flags ...string) (peers []*machine) {
 	var founders []string
 	for range size {
-		peers = append(peers, n.newMachine("peer"))
+		peers = append(peers, im.newMachine("peer"))
 		founders = append(founders, peers[len(peers)-1].ip+":9096")
 	}
 	if size > 1 {

@@ -191,8 +191,8 @@ func (m *machine) awaitJoined() {
 
 // providers returns the nodes that provide a CID, according to a server of the DHT. In so small a
 // network it has all records itself, so its search need not wait for dead nodes.
-func (n *imitation) providers(cid string) []string {
-	answer, _ := n.servers[1].rpc("routing/findprovs?timeout=300ms&arg=" + cid) // it may time out
+func (im *imitation) providers(cid string) []string {
+	answer, _ := im.servers[1].rpc("routing/findprovs?timeout=300ms&arg=" + cid) // it may time out
 	var found []string
 	for line := range bytes.Lines(answer) {
 		if bytes.Contains(line, []byte(`"Type":4`)) {

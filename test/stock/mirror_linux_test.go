@@ -35,8 +35,8 @@ func TestMirrorLimit(t *testing.T) {
 		"sizes_too_small": func(m *machine) string { return m.addClaiming(size, 1) },
 		"sizes_too_large": func(m *machine) string { return m.addClaiming(size, 1<<40) },
 	} {
-		inNetwork(t, name, func(n *imitation) {
-			origin, p := n.kuboOrigin(), n.homeCluster(1)[0]
+		inNetwork(t, name, func(im *imitation) {
+			origin, p := im.kuboOrigin(), im.homeCluster(1)[0]
 			source, peak := origin.publishRoot(add(origin)), p.watchDisk()
 			for range 2 { // a refresh must not fetch the rest
 				p.startMirror(source, size/4)
@@ -63,17 +63,17 @@ func TestMirrorLimit(t *testing.T) {
 // TestMirrorAmongOthers starts volunteers in turn. The earlier ones announce the root too, but only
 // the origin has the next part.
 func TestMirrorAmongOthers(t *testing.T) {
-	inNetwork(t, "volunteers", func(n *imitation) {
+	inNetwork(t, "volunteers", func(im *imitation) {
 		const parts, partSize = 20, 16 * mib // Bitswap asks only ten providers
-		origin := n.kuboOrigin()
+		origin := im.kuboOrigin()
 		root := origin.addLarge(parts*partSize, parts*40)
 		source := origin.publishRoot(root)
 		for part := 1; part <= parts; part++ {
-			v := n.volunteer(source, part, parts, partSize)
+			v := im.volunteer(source, part, parts, partSize)
 			v.awaitMirror(api.MirrorFull)
 			id := v.id()
-			n.awaitLong("the announcement of "+v.name, func() bool {
-				return slices.Contains(n.providers(root+"&num-providers=100"), id)
+			im.awaitLong("the announcement of "+v.name, func() bool {
+				return slices.Contains(im.providers(root+"&num-providers=100"), id)
 			})
 		}
 	})
@@ -98,9 +98,9 @@ func (m *machine) expectFull(limit int, diskPeak func() int) {
 // TestMirrorSpreads mirrors a root that is larger than each of five peers.
 func TestMirrorSpreads(t *testing.T) {
 	for name, files := range map[string]int{"one_file": 1, "many_files": 100} {
-		inNetwork(t, name, func(n *imitation) {
-			size, origin := shrunk(n.t, gib), n.kuboOrigin()
-			peers := n.homeCluster(5, "--storage-max", fmt.Sprint(shrunk(n.t, 700), "MiB"),
+		inNetwork(t, name, func(im *imitation) {
+			size, origin := shrunk(im.t, gib), im.kuboOrigin()
+			peers := im.homeCluster(5, "--storage-max", fmt.Sprint(shrunk(im.t, 700), "MiB"),
 				"--cluster-replication-min=2", "--cluster-replication-max=2")
 			root := origin.addLarge(size, files)
 			want := origin.digest(root, files)
@@ -109,11 +109,11 @@ func TestMirrorSpreads(t *testing.T) {
 			for _, p := range peers {
 				p.awaitSettled()
 			}
-			n.t.Logf("the origin has sent %d MiB", origin.number("stats/bitswap", "DataSent")/mib)
+			im.t.Logf("the origin has sent %d MiB", origin.number("stats/bitswap", "DataSent")/mib)
 			origin.run.Kill()
 			peers[0].post("/api/v0/repo/gc", nil, "")
 			for _, p := range peers {
-				n.t.Logf("%s has %d MiB of blocks", p.name, p.metric("blocks_bytes")/mib)
+				im.t.Logf("%s has %d MiB of blocks", p.name, p.metric("blocks_bytes")/mib)
 			}
 			peers[0].expectServes(root, files, want)
 			peers[0].run.Kill()
@@ -146,9 +146,9 @@ func (m *machine) expectServes(root string, files int, want string) {
 
 // TestMirrorRefresh counts the costs of following a list of 100,000 pins.
 func TestMirrorRefresh(t *testing.T) {
-	inNetwork(t, "one_change", func(n *imitation) {
-		origin, p := n.origin(), n.homeCluster(1)[0]
-		origin.bulk("pin", origin.storeSmall(shrunk(n.t, 100_000), 64))
+	inNetwork(t, "one_change", func(im *imitation) {
+		origin, p := im.origin(), im.homeCluster(1)[0]
+		origin.bulk("pin", origin.storeSmall(shrunk(im.t, 100_000), 64))
 		source := origin.publishPins()
 		refresh := func(what string) (fetched, entries int) {
 			fetched, entries = -p.number("stats/bitswap", "DataReceived"), -p.metric("raft_applied_index")
@@ -157,23 +157,23 @@ func TestMirrorRefresh(t *testing.T) {
 			p.awaitMirror(api.MirrorComplete)
 			fetched += p.number("stats/bitswap", "DataReceived")
 			entries += p.metric("raft_applied_index")
-			n.t.Logf("%s: %d bytes of blocks, %d of all traffic, %d log entries", what, fetched,
+			im.t.Logf("%s: %d bytes of blocks, %d of all traffic, %d log entries", what, fetched,
 				p.bytesReceived()-before, entries)
 			return fetched, entries
 		}
 		refresh("first refresh")
 		p.post("/api/v0/repo/gc", nil, "") // the pages must not be merely cached
 		if fetched, entries := refresh("no change"); fetched > 0 || entries > 10 {
-			n.t.Error("an unchanged source must cost no block, and at most 10 log entries")
+			im.t.Error("an unchanged source must cost no block, and at most 10 log entries")
 		}
 		old, added := origin.resolve(source), origin.storeSmall(1, 4<<10)
 		origin.bulk("pin", added)
-		n.awaitLong("a new list", func() bool {
+		im.awaitLong("a new list", func() bool {
 			return origin.resolve(source) != old
 		})
-		n.servers[2].resolves(source, origin.resolve(source))
+		im.servers[2].resolves(source, origin.resolve(source))
 		if fetched, _ := refresh("one change"); fetched < 4<<10 || fetched >= 200_000 {
-			n.t.Error("one change must cost its content, and less than 200 KB")
+			im.t.Error("one change must cost its content, and less than 200 KB")
 		}
 		p.post("/api/v0/pin/ls?arg="+added[0], nil, "")
 	})

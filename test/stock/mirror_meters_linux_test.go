@@ -27,17 +27,17 @@ import (
 const fillTimeout = 5 * time.Minute
 
 // homeCluster starts some peers behind one NAT.
-func (n *imitation) homeCluster(size int, flags ...string) (peers []*machine) {
-	n.atHome(func() { peers = n.cluster(size, flags...) })
+func (im *imitation) homeCluster(size int, flags ...string) (peers []*machine) {
+	im.atHome(func() { peers = im.cluster(size, flags...) })
 	for _, p := range peers {
-		p.awaitNodes(len(n.servers))
+		p.awaitNodes(len(im.servers))
 	}
 	return peers
 }
 
 // volunteer starts a lone peer at home, whose mirror gets the given limit.
-func (n *imitation) volunteer(source string, part, parts, limit int) *machine {
-	return n.homeCluster(1, "--mirror", source, "--mirror-part", fmt.Sprint(part, "/", parts),
+func (im *imitation) volunteer(source string, part, parts, limit int) *machine {
+	return im.homeCluster(1, "--mirror", source, "--mirror-part", fmt.Sprint(part, "/", parts),
 		"--storage-max", fmt.Sprint(limit*5/4, "B"))[0]
 }
 
@@ -162,9 +162,9 @@ func (m *machine) watchDisk() (peak func() int) {
 }
 
 // awaitLong waits for a condition that is costly to check.
-func (n *imitation) awaitLong(event string, ok func() bool) {
-	n.t.Helper()
-	itest.Eventually(n.t, fillTimeout, func() error {
+func (im *imitation) awaitLong(event string, ok func() bool) {
+	im.t.Helper()
+	itest.Eventually(im.t, fillTimeout, func() error {
 		if !ok() {
 			return fmt.Errorf("still waiting for %s", event)
 		}

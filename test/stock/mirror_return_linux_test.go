@@ -28,7 +28,7 @@ type lostArchive struct {
 // TestMirrorComeBack follows the steps "Come back" of the manual's page about mirrors.
 func TestMirrorComeBack(t *testing.T) {
 	for name, newOrigin := range map[string]func(*imitation, *lostArchive) *machine{
-		"public_address": func(n *imitation, _ *lostArchive) *machine { return n.origin() },
+		"public_address": func(im *imitation, _ *lostArchive) *machine { return im.origin() },
 		"behind_a_NAT":   func(n *imitation, _ *lostArchive) *machine { return n.homeCluster(1)[0] },
 		"two_exports": func(n *imitation, a *lostArchive) *machine {
 			copies, origin := filepath.Join(n.dir, "copies"), n.origin()
@@ -60,9 +60,9 @@ func TestMirrorComeBack(t *testing.T) {
 
 // loseArchive fills five volunteers, whose limits add up to twice the archive, and wipes the
 // origin.
-func loseArchive(n *imitation) *lostArchive {
-	origin, size := n.origin(), shrunk(n.t, gib)
-	a := &lostArchive{small: origin.storeSmall(shrunk(n.t, 1000), 4<<10),
+func loseArchive(im *imitation) *lostArchive {
+	origin, size := im.origin(), shrunk(im.t, gib)
+	a := &lostArchive{small: origin.storeSmall(shrunk(im.t, 1000), 4<<10),
 		root: origin.addLarge(size, lostFiles)}
 	origin.bulk("pin", a.small)
 	a.source, a.digest = origin.publishPins(), origin.digest(a.root, lostFiles)
@@ -70,17 +70,17 @@ func loseArchive(n *imitation) *lostArchive {
 		underlay names export archive archive.key`)
 	limit := (size + len(a.small)*4<<10) * 2 / 5
 	for part := range 5 {
-		a.volunteers = append(a.volunteers, n.volunteer(a.source, part+1, 5, limit))
+		a.volunteers = append(a.volunteers, im.volunteer(a.source, part+1, 5, limit))
 	}
 	for _, v := range a.volunteers {
 		v.awaitMirror(api.MirrorFull)
 	}
 	origin.run.Kill()
-	testkit.Must(n.t, os.RemoveAll(origin.dir))
+	testkit.Must(im.t, os.RemoveAll(origin.dir))
 	for _, v := range a.volunteers {
 		v.post("/api/v0/repo/gc", nil, "")
 		v.says("/p2p-circuit", "peers", "ls", "--json") // it has found a relay
-		n.awaitLong("announcements", func() bool { return v.metric("announce_waiting") == 0 })
+		im.awaitLong("announcements", func() bool { return v.metric("announce_waiting") == 0 })
 	}
 	return a
 }

@@ -47,31 +47,31 @@ func TestPublicNetworkWithoutServices(t *testing.T) {
 }
 
 // joinedPeer starts a cluster of one, and waits until it has remembered public nodes.
-func joinedPeer(n *imitation, flags ...string) *machine {
-	p := n.cluster(1, flags...)[0]
-	p.awaitNodes(len(n.servers))
+func joinedPeer(im *imitation, flags ...string) *machine {
+	p := im.cluster(1, flags...)[0]
+	p.awaitNodes(len(im.servers))
 	p.shows(`"value":"public/`, "/backup")
 	return p
 }
 
-func newMachineWithoutBootstrapper(n *imitation) *machine {
-	old := joinedPeer(n)
-	n.servers[0].run.Kill()
+func newMachineWithoutBootstrapper(im *imitation) *machine {
+	old := joinedPeer(im)
+	im.servers[0].run.Kill()
 	// The new member must not meet the network through the node of the old one.
-	n.shell(`nft 'add rule ip net wall iifname "peer*" oifname "peer*" th dport 4001 reject'`)
-	p := n.newMachine("peer")
+	im.shell(`nft 'add rule ip net wall iifname "peer*" oifname "peer*" th dport 4001 reject'`)
+	p := im.newMachine("peer")
 	p.startPeer("--cluster-peers", old.ip+":9096", "--cluster-bootstrap-expect=-1")
 	p.awaitReady()
 	p.awaitJoined()
 	return p
 }
 
-func restoreWithoutBootstrapper(n *imitation) *machine {
-	old, file := joinedPeer(n), filepath.Join(n.dir, "state.backup")
+func restoreWithoutBootstrapper(im *imitation) *machine {
+	old, file := joinedPeer(im), filepath.Join(im.dir, "state.backup")
 	old.must("backup", file)
 	old.run.Kill()
-	n.servers[0].run.Kill()
-	p := n.cluster(1)[0]
+	im.servers[0].run.Kill()
+	p := im.cluster(1)[0]
 	p.says("No peer is connected", "status")
 	p.must("restore", file)
 	return p
@@ -79,24 +79,24 @@ func restoreWithoutBootstrapper(n *imitation) *machine {
 
 // routerAsWayIn uses a router with the routes below a path.
 func routerAsWayIn(path string) func(*imitation) *machine {
-	return func(n *imitation) *machine {
-		n.servers[2].post("/api/v0/routing/provide?arg="+emptyFolder, nil, "")
-		n.servers[0].run.Kill()
-		return n.cluster(1, "--ipfs", fmt.Sprintf("Routing.DelegatedRouters=[%q]", n.router()+path))[0]
+	return func(im *imitation) *machine {
+		im.servers[2].post("/api/v0/routing/provide?arg="+emptyFolder, nil, "")
+		im.servers[0].run.Kill()
+		return im.cluster(1, "--ipfs", fmt.Sprintf("Routing.DelegatedRouters=[%q]", im.router()+path))[0]
 	}
 }
 
 const emptyFolder = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 
 // otherClusterAsWayIn follows the remedy of the alert.
-func otherClusterAsWayIn(n *imitation) *machine {
-	other := joinedPeer(n)
-	n.servers[0].run.Kill()
-	p := n.cluster(1)[0]
+func otherClusterAsWayIn(im *imitation) *machine {
+	other := joinedPeer(im)
+	im.servers[0].run.Kill()
+	p := im.cluster(1)[0]
 	p.says("underlay peers bootstrap", "status")
 	p.shows("underlay peers bootstrap", "/ui/")
 	line := other.must("peers", "bootstrap")
-	testkit.Must(n.t, json.Unmarshal([]byte(strings.TrimPrefix(line, "Bootstrap: ")), &n.bootstrap))
+	testkit.Must(im.t, json.Unmarshal([]byte(strings.TrimPrefix(line, "Bootstrap: ")), &im.bootstrap))
 	p.run.Stop()
 	p.startPeer()
 	p.awaitReady()
@@ -104,50 +104,51 @@ func otherClusterAsWayIn(n *imitation) *machine {
 }
 
 // closedPort expects the peer to notice by itself that strangers cannot connect.
-func closedPort(n *imitation) *machine {
-	p := joinedPeer(n)
+func closedPort(im *imitation) *machine {
+	p := joinedPeer(im)
 	p.add("", newFile())
 	onPeer := "nsenter --net=" + p.namespace() + " nft "
-	n.shell(onPeer + `'add table ip f; add chain ip f in { type filter hook input priority 0; }
+	im.shell(onPeer + `'add table ip f; add chain ip f in { type filter hook input priority 0; }
 		add rule ip f in ct state new th dport 4001 reject'`)
 	p.says("strangers cannot fetch a pin", "status")
 	p.shows("\nunderlay_public_check_failing 1\n", "/metrics")
-	n.shell(onPeer + "flush ruleset")
+	im.shell(onPeer + "flush ruleset")
 	p.says("Strangers could fetch", "status")
 	return p
 }
 
 // behindNAT expects no false alarm from a peer that cannot dial its own public address.
-func behindNAT(n *imitation) *machine {
-	n.nat = true
-	p := joinedPeer(n, "--ipfs",
-		fmt.Sprintf(`Addresses.AppendAnnounce=["/ip4/45.%d.0.1/tcp/4001"]`, n.machines+1))
+func behindNAT(im *imitation) *machine {
+	im.nat = true
+	p := joinedPeer(im, "--ipfs",
+		fmt.Sprintf(`Addresses.AppendAnnounce=["/ip4/45.%d.0.1/tcp/4001"]`, im.machines+1))
 	p.add("", newFile())
 	p.says("Strangers could fetch", "status")
 	return p
 }
 
 // gatewayAsProvider lets strangers reach only a proxy before the gateway, as a CDN would be.
-func gatewayAsProvider(n *imitation) *machine {
+func gatewayAsProvider(im *imitation) *machine {
 	var p *machine
 	var proxied atomic.Int64
 	cdn := httptest.NewUnstartedServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		proxied.Add(1)
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", p.ip+":8080"
 	}})
-	testkit.Must(n.t, cdn.Listener.Close())
+	testkit.Must(im.t, cdn.Listener.Close())
 	var err error
 	cdn.Listener, err = net.Listen("tcp", services+":443")
-	testkit.Must(n.t, err)
+	testkit.Must(im.t, err)
 	cdn.EnableHTTP2 = true
 	cdn.StartTLS()
-	n.t.Cleanup(cdn.Close)
-	n.replaceFile("/etc/hosts", services+" example.com\n") // the host of the server's certificate
-	n.env = append(n.env, "SSL_CERT_FILE="+writeFile(n.t, n.dir, "cert.pem",
+	im.t.Cleanup(cdn.Close)
+	im.replaceFile("/etc/hosts", services+" example.com\n") // the host of the server's certificate
+	im.env = append(im.env, "SSL_CERT_FILE="+writeFile(im.t, im.dir, "cert.pem",
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cdn.Certificate().Raw})))
-	p = joinedPeer(n, "--gateway-public-url", "https://example.com")
-	stranger := n.stranger()
-	n.shell(fmt.Sprintf(`nft 'add rule ip net wall iifname %q oifname "peer*" reject'`, stranger.name))
+	p = joinedPeer(im, "--gateway-public-url", "https://example.com")
+	stranger := im.stranger()
+	im.shell(fmt.Sprintf(`nft 'add rule ip net wall iifname %q oifname "peer*" reject'`,
+		stranger.name))
 
 	allowed, denied := p.add("", newFile())[0], p.add("", newFile())[0]
 	p.must("deny", "add", denied)
@@ -155,27 +156,28 @@ func gatewayAsProvider(n *imitation) *machine {
 	before := proxied.Load()
 	_, err = stranger.rpc("block/stat?timeout=5s&arg=" + denied)
 	if err == nil || proxied.Load() == before {
-		n.t.Errorf("denied content: got %v after %d requests, want a refusal", err, proxied.Load()-before)
+		im.t.Errorf("denied content: got %v after %d requests, want a refusal", err,
+			proxied.Load()-before)
 	}
 	before = proxied.Load()
 	if p.must("check", allowed); proxied.Load() == before {
-		n.t.Error("check has not used the gateway")
+		im.t.Error("check has not used the gateway")
 	}
 	return p
 }
 
 // restartDuringOutage expects the files of a folder after an outage and a crash.
-func restartDuringOutage(n *imitation) *machine {
-	p := joinedPeer(n)
-	n.cutOff()
+func restartDuringOutage(im *imitation) *machine {
+	p := joinedPeer(im)
+	im.cutOff()
 	cids := p.add("", newFolder(2000))
 	p.says("Waiting: 1 announcement", "status")
 	p.run.Kill()
 	p.start()
 	p.awaitReady()
-	n.reconnect()
+	im.reconnect()
 	p.await(func() error {
-		if len(n.providers(cids[0])) == 0 {
+		if len(im.providers(cids[0])) == 0 {
 			return errors.New("the first file is not announced")
 		}
 		_, err := p.request(http.MethodGet, "/pins/"+cids[1999]+"/announcements", nil)
@@ -186,18 +188,18 @@ func restartDuringOutage(n *imitation) *machine {
 
 // versionDuringOutage uses a client of the DHT, because in the real network a lookup hardly ever
 // asks the publisher itself.
-func versionDuringOutage(n *imitation) *machine {
-	p := joinedPeer(n, "--ipfs", "Routing.Type=autoclient")
+func versionDuringOutage(im *imitation) *machine {
+	p := joinedPeer(im, "--ipfs", "Routing.Type=autoclient")
 	publish := func() (name, root string) {
 		root = p.add("", newFile())[0]
 		return p.post("/api/v0/name/publish?allow-offline=true&arg="+root, nil, "Name")[0], root
 	}
-	n.servers[2].resolves(publish())
-	n.cutOff()
+	im.servers[2].resolves(publish())
+	im.cutOff()
 	p.hangUp()
 	name, root := publish()
 	p.says("Not yet published there: 1 name", "status")
-	n.reconnect()
-	n.servers[2].resolves(name, root)
+	im.reconnect()
+	im.servers[2].resolves(name, root)
 	return p
 }

@@ -85,20 +85,20 @@ type pageCheck struct{ name, url, want string }
 // check opens the page narrow and light, and then wide and dark. It checks the text, the width, the
 // contrast, the accessibility, and that the page loads nothing from other hosts. Screenshots show
 // all four combinations.
-func (s pageCheck) check(b *browser.Tab) {
+func (c pageCheck) check(b *browser.Tab) {
 	b.Goto("about:blank", narrow, "light") // or live updates of the previous page would be recorded
-	b.Goto(s.url, narrow, "light")
+	b.Goto(c.url, narrow, "light")
 	for _, width := range []int64{narrow, wide} {
 		for _, scheme := range []string{"light", "dark"} {
 			if (width == narrow) != (scheme == "light") && !wantsScreenshots() {
 				continue
 			}
-			name := fmt.Sprintf("console-%s-%d-%s", s.name, width, scheme)
+			name := fmt.Sprintf("console-%s-%d-%s", c.name, width, scheme)
 			b.T.(*testing.T).Run(name, func(t *testing.T) {
 				b := b.In(t)
 				defer shoot(b, name)
 				b.Emulate(width, scheme)
-				says(b, live, "body", s.want)
+				says(b, live, "body", c.want)
 				if needs := browser.Evaluate[int64](b, "document.documentElement.scrollWidth"); needs > width {
 					t.Errorf("the page is %d pixels wide", needs)
 				}
@@ -110,7 +110,7 @@ func (s pageCheck) check(b *browser.Tab) {
 				if isLight != (scheme == "light") {
 					t.Errorf("in %s mode the background is light: %t", scheme, isLight)
 				}
-				b.ExpectOnlyHost(s.url)
+				b.ExpectOnlyHost(c.url)
 				b.ExpectNoScriptErrors()
 				checkAccessible(b)
 			})

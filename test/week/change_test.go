@@ -31,7 +31,7 @@ func becomes[S any](after S) func(S) S { return func(S) S { return after } }
 // until it has a definite answer, as the manual tells clients to do. Each attempt may take effect
 // once.
 func perform[S any](c caller, ch change[S]) (after S, done bool) {
-	b := clientView[S]{state: ch.before, apply: ch.apply}
+	v := clientView[S]{state: ch.before, apply: ch.apply}
 	c.until(ch.what, func() error {
 		through, err := c.try(ch.send)
 		c.record(ch.what, through, err)
@@ -40,26 +40,26 @@ func perform[S any](c caller, ch change[S]) (after S, done bool) {
 			return err
 		}
 		seen, asked := query(c, ch.what, ch.look)
-		if want, ok := b.observe(o, seen); !ok {
+		if want, ok := v.observe(o, seen); !ok {
 			c.failf("%s through %s (%s, error: %v): want one of %+v, but %s shows %+v", ch.what,
 				through, o, err, want, asked, seen)
 		}
-		if o == unknown && b.applied && ch.unanswered != nil {
-			ch.unanswered(b.state)
+		if o == unknown && v.applied && ch.unanswered != nil {
+			ch.unanswered(v.state)
 		}
 		switch {
 		case o == acknowledged:
-		case o == unknown, o == noSpace && (b.pending > 0 || b.applied):
+		case o == unknown, o == noSpace && (v.pending > 0 || v.applied):
 			return fmt.Errorf("no success through %s: %w", through, err)
 		case o == noSpace, o == overQuota && ch.overQuota:
-		case o == refused && b.applied: // the work of an earlier attempt is in the way
+		case o == refused && v.applied: // the work of an earlier attempt is in the way
 		default:
 			c.failf("%s through %s: want success, got %v; %s shows %+v", ch.what, through, err,
 				asked, seen)
 		}
 		return nil
 	})
-	return b.state, b.applied
+	return v.state, v.applied
 }
 
 // clientView is the knowledge of a client about a resource while it tries to change it.
@@ -72,24 +72,24 @@ type clientView[S any] struct {
 
 // observe takes in the outcome of an attempt and the state that was seen after it. If no order of
 // events explains them, it returns the possible states and false.
-func (b *clientView[S]) observe(o outcome, seen S) (possible []S, ok bool) {
-	state := b.state
+func (v *clientView[S]) observe(o outcome, seen S) (possible []S, ok bool) {
+	state := v.state
 	switch o {
 	case acknowledged:
-		state = b.apply(state)
-		b.applied = true
+		state = v.apply(state)
+		v.applied = true
 	case unknown:
-		b.pending++
+		v.pending++
 	}
-	for landed := range b.pending + 1 {
+	for landed := range v.pending + 1 {
 		if fmt.Sprint(state) == fmt.Sprint(seen) {
-			b.state = state
-			b.pending -= landed
-			b.applied = b.applied || landed > 0
+			v.state = state
+			v.pending -= landed
+			v.applied = v.applied || landed > 0
 			return nil, true
 		}
 		possible = append(possible, state)
-		state = b.apply(state)
+		state = v.apply(state)
 	}
 	alike := func(a, b S) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 	return slices.CompactFunc(possible, alike), false
@@ -118,10 +118,10 @@ func TestBelief(t *testing.T) {
 		{"unknown, and applied twice", []attempt{{unknown, 1}, {acknowledged, 3}}, false},
 		{"seen, and gone again", []attempt{{unknown, 1}, {unknown, 0}}, false},
 	} {
-		b := clientView[int]{apply: func(n int) int { return n + 1 }}
+		v := clientView[int]{apply: func(n int) int { return n + 1 }}
 		legal := true
 		for _, a := range test.attempts {
-			_, ok := b.observe(a.outcome, a.seen)
+			_, ok := v.observe(a.outcome, a.seen)
 			legal = legal && ok
 		}
 		if legal != test.legal {

@@ -61,9 +61,9 @@ type eventPrinter struct {
 	accounts            api.AccountNames
 }
 
-func (f *eventPrinter) run(ctx context.Context) error {
+func (p *eventPrinter) run(ctx context.Context) error {
 	for connected := false; ; {
-		err := f.s.API.Events(ctx, f.EventOptions, f.print)
+		err := p.s.API.Events(ctx, p.EventOptions, p.print)
 		cut := errors.Is(err, client.ErrCutOff)
 		connected = connected || cut
 		switch {
@@ -72,7 +72,7 @@ func (f *eventPrinter) run(ctx context.Context) error {
 		case !connected, !errors.Is(err, client.ErrUnreachable):
 			return err
 		case cut:
-			f.s.Note("%v; trying again", err)
+			p.s.Note("%v; trying again", err)
 		}
 		if !syncs.Sleep(ctx, reconnectPause) {
 			return nil
@@ -80,38 +80,38 @@ func (f *eventPrinter) run(ctx context.Context) error {
 	}
 }
 
-func (f *eventPrinter) print(e client.Event, raw []byte) error {
-	again := e.Type == client.TypeStart && f.started
-	f.started = true
+func (p *eventPrinter) print(e client.Event, raw []byte) error {
+	again := e.Type == client.TypeStart && p.started
+	p.started = true
 	if e.ID != "" {
-		f.Since = e.ID
+		p.Since = e.ID
 	}
 	if again {
 		return nil // skip the start event that each reconnection repeats
 	}
-	if err := f.line(e, raw); err != nil || e.Type == client.TypeStart {
+	if err := p.line(e, raw); err != nil || e.Type == client.TypeStart {
 		return err
 	}
-	f.remaining--
-	if f.remaining == 0 {
+	p.remaining--
+	if p.remaining == 0 {
 		return cli.ErrLimitReached
 	}
 	return nil
 }
 
-func (f *eventPrinter) line(e client.Event, raw []byte) error {
+func (p *eventPrinter) line(e client.Event, raw []byte) error {
 	if e.Type == client.TypeStart {
-		return f.s.Result(json.RawMessage(raw), "", "")
+		return p.s.Result(json.RawMessage(raw), "", "")
 	}
-	peer := cmp.Or(f.names[e.Peer], e.Peer)
+	peer := cmp.Or(p.names[e.Peer], e.Peer)
 	by := ""
 	if peer == e.Name { // a membership event already names the peer, so omit the repetition
 		peer = ""
 	}
-	if e.By != "" && f.s.HumanOutput() {
-		by = "by " + cli.AccountCell(f.accounts, e.By)
+	if e.By != "" && p.s.HumanOutput() {
+		by = "by " + cli.AccountCell(p.accounts, e.By)
 	}
-	return f.s.Result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),
+	return p.s.Result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),
 		fmt.Sprintf("%s  %-10s  %s", e.At.Local().Format(time.DateTime), e.Type,
 			cli.Printable(cli.JoinWords(e.Cid, e.Name, peer, e.Status, e.Error, by))))
 }

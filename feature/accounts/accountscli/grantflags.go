@@ -29,34 +29,34 @@ func scopes() []string { return []string{"read", "pin", "add", "admin"} }
 
 // AddCredentialFlags adds the flags to cmd, which creates or changes a credential.
 func AddCredentialFlags(cmd *cobra.Command, change bool) *CredentialFlags {
-	o := &CredentialFlags{}
+	f := &CredentialFlags{}
 	none := ""
 	flags := cmd.Flags()
-	flags.StringSliceVar(&o.Scopes, "scope", nil, "allow these `scopes`: read, pin, add, admin; "+
+	flags.StringSliceVar(&f.Scopes, "scope", nil, "allow these `scopes`: read, pin, add, admin; "+
 		"repeatable. publish:NAME limits a token or user to publishing that name")
-	flags.StringVar(&o.account, "for", "", "act for the `account` with this name or ID; a new name "+
+	flags.StringVar(&f.account, "for", "", "act for the `account` with this name or ID; a new name "+
 		"creates an account")
 	if change {
 		none = "; none removes the limit"
-		cli.DurationVar(flags, &o.expireIn, "expire-in", "expire after this `time` from now, such as 30d")
-		flags.BoolVar(&o.forever, "no-expiry", false, "never expire")
+		cli.DurationVar(flags, &f.expireIn, "expire-in", "expire after this `time` from now, such as 30d")
+		flags.BoolVar(&f.forever, "no-expiry", false, "never expire")
 	} else {
-		cli.DurationVar(flags, &o.expireIn, "expire-in", "expire after this `time`, such as 30d "+
+		cli.DurationVar(flags, &f.expireIn, "expire-in", "expire after this `time`, such as 30d "+
 			"(default: never)")
 	}
-	flags.StringVar(&o.maxPins, "max-pins", "", "maximum `number` of pins at a time"+none)
-	flags.StringVar(&o.maxBytes, "max-bytes", "", "maximum total `size` of the pinned content, such "+
+	flags.StringVar(&f.maxPins, "max-pins", "", "maximum `number` of pins at a time"+none)
+	flags.StringVar(&f.maxBytes, "max-bytes", "", "maximum total `size` of the pinned content, such "+
 		"as 500MiB or 2TB"+none)
 	cli.CompleteFlag(cmd, "scope", cli.OneOf(scopes()...))
-	return o
+	return f
 }
 
 // Request returns the request for a new credential.
-func (o *CredentialFlags) Request(name string) (r client.GrantRequest, err error) {
-	if len(o.Scopes) == 0 {
+func (f *CredentialFlags) Request(name string) (r client.GrantRequest, err error) {
+	if len(f.Scopes) == 0 {
 		return r, cli.Usagef("--scope is missing; choose from %s", strings.Join(scopes(), ", "))
 	}
-	r, err = o.fields()
+	r, err = f.fields()
 	if err != nil {
 		return r, err
 	}
@@ -65,24 +65,24 @@ func (o *CredentialFlags) Request(name string) (r client.GrantRequest, err error
 }
 
 // fields returns a request with the fields that the flags set.
-func (o *CredentialFlags) fields() (r client.GrantRequest, err error) {
-	for _, scope := range o.Scopes {
+func (f *CredentialFlags) fields() (r client.GrantRequest, err error) {
+	for _, scope := range f.Scopes {
 		if !slices.Contains(scopes(), scope) && !strings.HasPrefix(scope, "publish:") {
 			return r, cli.Usagef("--scope: unknown scope %q; choose from %s", scope,
 				strings.Join(scopes(), ", "))
 		}
 	}
-	r.Scopes = o.Scopes
-	r.For = o.account
-	if o.expireIn != 0 {
-		r.ExpireIn = new(o.expireIn.String())
+	r.Scopes = f.Scopes
+	r.For = f.account
+	if f.expireIn != 0 {
+		r.ExpireIn = new(f.expireIn.String())
 	}
-	if o.forever {
+	if f.forever {
 		r.Expires = json.RawMessage("null")
 	}
-	r.MaxPins, err = limit(o.maxPins, parsePins)
+	r.MaxPins, err = limit(f.maxPins, parsePins)
 	if err == nil {
-		r.MaxBytes, err = limit(o.maxBytes, parseBytes)
+		r.MaxBytes, err = limit(f.maxBytes, parseBytes)
 	}
 	return r, err
 }
@@ -104,16 +104,16 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 
 // Change returns the request that updates a credential. It fails if there is nothing to change.
 // Pass true for others if the user has set a flag outside CredentialFlags.
-func (o *CredentialFlags) Change(others bool) (r client.GrantRequest, err error) {
-	if o.forever && o.expireIn != 0 {
+func (f *CredentialFlags) Change(others bool) (r client.GrantRequest, err error) {
+	if f.forever && f.expireIn != 0 {
 		return r, cli.Usagef("--expire-in and --no-expiry exclude each other")
 	}
-	if len(o.Scopes) == 0 && o.expireIn == 0 && !o.forever && o.maxPins == "" && o.maxBytes == "" &&
-		o.account == "" && !others {
+	if len(f.Scopes) == 0 && f.expireIn == 0 && !f.forever && f.maxPins == "" && f.maxBytes == "" &&
+		f.account == "" && !others {
 		return r, cli.Usagef("nothing to change; use --scope, --for, --expire-in, --no-expiry, " +
 			"--max-pins or --max-bytes")
 	}
-	return o.fields()
+	return f.fields()
 }
 
 func parsePins(s string) (uint64, error) {

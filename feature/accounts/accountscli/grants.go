@@ -31,23 +31,23 @@ type Column struct {
 }
 
 // ListCommand returns the command ls, whose table ends with the given columns.
-func (k Credentials) ListCommand(last ...Column) *cobra.Command {
-	return k.ReadCommand(&cobra.Command{
+func (creds Credentials) ListCommand(last ...Column) *cobra.Command {
+	return creds.ReadCommand(&cobra.Command{
 		Use:   "ls",
-		Short: "List " + k.Noun + "s with their scopes, expiry and usage",
+		Short: "List " + creds.Noun + "s with their scopes, expiry and usage",
 	}, func(ctx context.Context, s *cli.Session, _ []string) error {
-		all, err := s.API.Grants(ctx, k.Kind)
+		all, err := s.API.Grants(ctx, creds.Kind)
 		if err != nil {
 			return err
 		}
-		heads := append(k.Headings, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")
+		heads := append(creds.Headings, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")
 		for _, c := range last {
 			heads = append(heads, c.Heading)
 		}
 		s.BeginTable(heads...)
 		for _, grant := range all {
 			pins, bytes := quotaCells(grant.Quota)
-			row := append(k.Cells(grant), strings.Join(grant.Scopes, ","),
+			row := append(creds.Cells(grant), strings.Join(grant.Scopes, ","),
 				human.Ago(grant.Created, time.Now()), cmp.Or(grant.Parent, grant.CreatedBy),
 				human.Until(grant.Expires, time.Now()), pins, bytes)
 			for _, c := range last {
@@ -60,25 +60,25 @@ func (k Credentials) ListCommand(last ...Column) *cobra.Command {
 }
 
 // RemoveCommand returns the command rm, which revokes credentials.
-func (k Credentials) RemoveCommand() *cobra.Command {
+func (creds Credentials) RemoveCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use:               "rm " + k.Headings[0] + "...",
-		Short:             "Revoke " + k.Noun + "s on all peers; their accounts keep their content",
-		ValidArgsFunction: k.Completion(k.Completions),
+		Use:               "rm " + creds.Headings[0] + "...",
+		Short:             "Revoke " + creds.Noun + "s on all peers; their accounts keep their content",
+		ValidArgsFunction: creds.Completion(creds.Completions),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
-	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		warnOfRemaining := k.lookUpRemaining(ctx, s, args)
+	return creds.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		warnOfRemaining := creds.lookUpRemaining(ctx, s, args)
 		var revoked []string
 		defer func() { warnOfRemaining(revoked) }()
 		for _, id := range args {
-			if err := s.API.Revoke(ctx, k.Kind, id, force); err != nil {
+			if err := s.API.Revoke(ctx, creds.Kind, id, force); err != nil {
 				return err // the error already names the credential
 			}
 			revoked = append(revoked, id)
 			gone := cli.Removal{ID: id, Revoked: true}
-			if k.Kind == client.Users {
+			if creds.Kind == client.Users {
 				gone.ID = ""
 				gone.Name = id
 			}
@@ -90,26 +90,26 @@ func (k Credentials) RemoveCommand() *cobra.Command {
 	})
 }
 
-func (k Credentials) updateCommand() *cobra.Command {
+func (creds Credentials) updateCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:               "update " + k.Headings[0],
-		Short:             "Change the scopes, expiry or quota of a " + k.Noun,
-		ValidArgsFunction: k.Completion(k.Completions),
+		Use:               "update " + creds.Headings[0],
+		Short:             "Change the scopes, expiry or quota of a " + creds.Noun,
+		ValidArgsFunction: creds.Completion(creds.Completions),
 	}
 	flags := AddCredentialFlags(cmd, true)
-	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return creds.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		change, err := flags.Change(false)
 		if err != nil {
 			return err
 		}
-		return k.Put(ctx, s, args[0], change)
+		return creds.Put(ctx, s, args[0], change)
 	})
 }
 
 // Put changes a credential, and prints the result.
-func (k Credentials) Put(ctx context.Context, s *cli.Session, id string,
+func (creds Credentials) Put(ctx context.Context, s *cli.Session, id string,
 	change client.GrantRequest) error {
-	changed, err := s.API.Change(ctx, k.Kind, id, change)
+	changed, err := s.API.Change(ctx, creds.Kind, id, change)
 	if err != nil {
 		return err // the error already names the credential
 	}
@@ -117,25 +117,27 @@ func (k Credentials) Put(ctx context.Context, s *cli.Session, id string,
 }
 
 // Completions returns shell completions: the IDs of tokens and S3 keys, or the names of users.
-func (k Credentials) Completions(ctx context.Context, s *cli.Session,
+func (creds Credentials) Completions(ctx context.Context, s *cli.Session,
 	_ string) (offers []cobra.Completion) {
-	all, _ := s.API.Grants(ctx, k.Kind)
+	all, _ := s.API.Grants(ctx, creds.Kind)
 	for _, grant := range all {
-		offers = append(offers, cobra.CompletionWithDesc(k.Cells(grant)[0], cli.Printable(grant.Name)))
+		offers = append(offers, cobra.CompletionWithDesc(creds.Cells(grant)[0],
+			cli.Printable(grant.Name)))
 	}
 	return offers
 }
 
 func tokenCommand(g *cli.Globals) *cobra.Command {
-	k := Credentials{Globals: g, Kind: client.Tokens, Noun: "token", Headings: []string{"ID", "NAME"},
-		Cells: func(c client.Grant) []string { return []string{c.ID, c.Name} }}
+	creds := Credentials{Globals: g, Kind: client.Tokens, Noun: "token",
+		Headings: []string{"ID", "NAME"},
+		Cells:    func(c client.Grant) []string { return []string{c.ID, c.Name} }}
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "token",
 		Short: "Create, list, change and revoke access tokens",
 		Long: "Create, list, change and revoke access tokens. As soon as a token or user exists, every " +
 			"request needs a credential. The first one must therefore have the scope admin, unless " +
 			"the settings have an admin token. The scopes are read, pin, add and admin.",
-	}, tokenCreateCommand(g), k.ListCommand(), k.updateCommand(), k.RemoveCommand(),
+	}, tokenCreateCommand(g), creds.ListCommand(), creds.updateCommand(), creds.RemoveCommand(),
 		tokenSelfCommand(g))
 }
 

@@ -13,10 +13,10 @@ import (
 // This file tells users which access an account keeps when a credential is revoked.
 
 // credential returns "token ID" or "user NAME", as an account lists its credentials.
-func (k Credentials) credential(id string) string { return k.Noun + " " + id }
+func (creds Credentials) credential(id string) string { return creds.Noun + " " + id }
 
 // accountsOf maps each given token ID or user name to its account.
-func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
+func (creds Credentials) accountsOf(ctx context.Context, s *cli.Session,
 	ids []string) (map[string]api.Account, error) {
 	accounts, err := s.API.Accounts(ctx)
 	if err != nil {
@@ -25,7 +25,7 @@ func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 	found := make(map[string]api.Account)
 	for _, id := range ids {
 		i := slices.IndexFunc(accounts, func(a api.Account) bool {
-			return slices.Contains(a.Credentials, k.credential(id))
+			return slices.Contains(a.Credentials, creds.credential(id))
 		})
 		if i >= 0 {
 			found[id] = accounts[i]
@@ -35,13 +35,13 @@ func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 		return found, nil
 	}
 	// Accounts do not list their expired credentials, so find those in the list of all credentials.
-	all, err := s.API.Grants(ctx, k.Kind)
+	all, err := s.API.Grants(ctx, creds.Kind)
 	if err != nil {
 		return nil, err
 	}
 	for _, grant := range all {
 		i := slices.IndexFunc(accounts, func(a api.Account) bool { return a.ID == grant.Account })
-		if id := k.Cells(grant)[0]; i >= 0 && slices.Contains(ids, id) {
+		if id := creds.Cells(grant)[0]; i >= 0 && slices.Contains(ids, id) {
 			found[id] = accounts[i]
 		}
 	}
@@ -50,12 +50,12 @@ func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 
 // lookUpRemaining returns a function that warns if the accounts of revoked credentials still have
 // other credentials. Call it before the revocation, which may end the caller's own access.
-func (k Credentials) lookUpRemaining(ctx context.Context, s *cli.Session,
+func (creds Credentials) lookUpRemaining(ctx context.Context, s *cli.Session,
 	ids []string) (warn func(revoked []string)) {
-	if k.Kind == client.S3Keys {
+	if creds.Kind == client.S3Keys {
 		return func([]string) {}
 	}
-	accounts, err := k.accountsOf(ctx, s, ids)
+	accounts, err := creds.accountsOf(ctx, s, ids)
 	return func(revoked []string) {
 		if err != nil && len(revoked) > 0 {
 			s.Warn("the S3 keys and other credentials of the account still work, but could not be "+
@@ -63,7 +63,7 @@ func (k Credentials) lookUpRemaining(ctx context.Context, s *cli.Session,
 		}
 		var gone []string
 		for _, id := range revoked {
-			gone = append(gone, k.credential(id))
+			gone = append(gone, creds.credential(id))
 		}
 		warned := make(map[string]bool)
 		for _, id := range revoked {

@@ -15,7 +15,7 @@ import (
 )
 
 func userCommand(g *cli.Globals) *cobra.Command {
-	k := Credentials{Globals: g, Kind: client.Users, Noun: "user", Headings: []string{"NAME"},
+	creds := Credentials{Globals: g, Kind: client.Users, Noun: "user", Headings: []string{"NAME"},
 		Cells: func(c client.Grant) []string { return []string{c.Name} }}
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "user",
@@ -24,7 +24,8 @@ func userCommand(g *cli.Globals) *cobra.Command {
 			"for clients that only support basic authentication. For programs, tokens are better. As soon " +
 			"as a token or user exists, every request needs a credential. The first one must therefore " +
 			"have the scope admin, unless the settings have an admin token.",
-	}, userAddCommand(g), k.ListCommand(), k.updateCommand(), userPasswdCommand(k), k.RemoveCommand())
+	}, userAddCommand(g), creds.ListCommand(), creds.updateCommand(), userPasswdCommand(creds),
+		creds.RemoveCommand())
 }
 
 const passwordFrom = "The password comes from --password-file, from a prompt on the terminal, or " +
@@ -64,22 +65,22 @@ func userAddCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-func userPasswdCommand(k Credentials) *cobra.Command {
+func userPasswdCommand(creds Credentials) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "passwd NAME",
 		Short: "Change a user's password",
 		Long: "Change a user's password, and revoke the tokens created with the old one. " +
 			passwordFrom,
-		ValidArgsFunction: k.Completion(k.Completions),
+		ValidArgsFunction: creds.Completion(creds.Completions),
 	}
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")
-	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return creds.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		password, err := readPassword(s, file, args[0])
 		if err != nil {
 			return err
 		}
-		return k.Put(ctx, s, args[0], client.GrantRequest{Password: password})
+		return creds.Put(ctx, s, args[0], client.GrantRequest{Password: password})
 	})
 }
 

@@ -44,15 +44,15 @@ type walkFrame struct {
 
 // lossCauses returns the packs with lost blocks of a root, and noPack for blocks that are in none.
 // A whole root has no causes.
-func (s *auditWalk) lossCauses(ctx context.Context, root Root) ([]packID, error) {
+func (w *auditWalk) lossCauses(ctx context.Context, root Root) ([]packID, error) {
 	if root.Direct {
-		return s.directCauses(root.Cid)
+		return w.directCauses(root.Cid)
 	}
 	path := []walkFrame{{links: []cid.Cid{root.Cid}}}
 	for ctx.Err() == nil {
 		last := &path[len(path)-1]
 		if len(last.links) > 0 {
-			next, err := s.enter(last.links[0])
+			next, err := w.enter(last.links[0])
 			if err != nil {
 				return nil, err
 			}
@@ -61,7 +61,7 @@ func (s *auditWalk) lossCauses(ctx context.Context, root Root) ([]packID, error)
 			continue
 		}
 		if last.needsMark {
-			if err := s.catalog.setMark(last.cid, walkMark{s.walk, last.causes}); err != nil {
+			if err := w.catalog.setMark(last.cid, walkMark{w.walk, last.causes}); err != nil {
 				return nil, err
 			}
 		}
@@ -73,55 +73,55 @@ func (s *auditWalk) lossCauses(ctx context.Context, root Root) ([]packID, error)
 	return nil, ctx.Err()
 }
 
-func (v *walkFrame) addCauses(causes []packID) {
+func (f *walkFrame) addCauses(causes []packID) {
 	for _, id := range causes {
-		if len(v.causes) < maxCauses && !slices.Contains(v.causes, id) {
-			v.causes = append(v.causes, id)
+		if len(f.causes) < maxCauses && !slices.Contains(f.causes, id) {
+			f.causes = append(f.causes, id)
 		}
 	}
 }
 
-func (s *auditWalk) enter(c cid.Cid) (v walkFrame, err error) {
+func (w *auditWalk) enter(c cid.Cid) (f walkFrame, err error) {
 	links, inline := inlineLinks(c)
 	if inline {
-		return walkFrame{cid: c, links: links, needsMark: s.markAll}, nil
+		return walkFrame{cid: c, links: links, needsMark: w.markAll}, nil
 	}
-	if links, err = s.catalog.links(c); err != nil {
-		return v, err
+	if links, err = w.catalog.links(c); err != nil {
+		return f, err
 	}
 	if len(links) > 0 {
-		if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
+		if m, err := w.catalog.markOf(c); err != nil || m.walk == w.walk {
 			return walkFrame{causes: m.causes}, err
 		}
 	}
-	causes, err := s.count(c)
-	return walkFrame{c, links, causes, s.markAll || len(links) > 0}, err
+	causes, err := w.count(c)
+	return walkFrame{c, links, causes, w.markAll || len(links) > 0}, err
 }
 
 // directCauses is lossCauses for a direct pin. Its mark must not look like the result for the
 // blocks below it.
-func (s *auditWalk) directCauses(c cid.Cid) ([]packID, error) {
+func (w *auditWalk) directCauses(c cid.Cid) ([]packID, error) {
 	if _, inline := inlineLinks(c); inline {
 		return nil, nil
 	}
-	causes, err := s.count(c)
-	if err != nil || !s.markAll {
+	causes, err := w.count(c)
+	if err != nil || !w.markAll {
 		return causes, err
 	}
-	if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
+	if m, err := w.catalog.markOf(c); err != nil || m.walk == w.walk {
 		return causes, err
 	}
-	return causes, s.catalog.setMark(c, walkMark{directWalkID(s.walk), causes})
+	return causes, w.catalog.setMark(c, walkMark{directWalkID(w.walk), causes})
 }
 
 // count adds a block's size to the usage of its pack, or returns the pack that has lost it.
-func (s *auditWalk) count(c cid.Cid) (causes []packID, err error) {
-	at, ok, err := s.catalog.find(c)
+func (w *auditWalk) count(c cid.Cid) (causes []packID, err error) {
+	at, ok, err := w.catalog.find(c)
 	if err != nil || !ok {
 		return []packID{at.pack}, err
 	}
 	const lengthField = 3 // about
-	s.used[at.pack] += int64(lengthField + c.ByteLen() + int(at.length))
+	w.used[at.pack] += int64(lengthField + c.ByteLen() + int(at.length))
 	return nil, nil
 }
 

@@ -33,17 +33,17 @@ type AuthenticatedRange struct {
 	ID                string // a snapshot that the cluster has authenticated, whatever its file says
 }
 
-func (p AuthenticatedRange) hadMAC(s Snapshot) bool {
-	return s.ID == p.ID || s.Cluster == p.Cluster && p.beganBefore(s)
+func (r AuthenticatedRange) hadMAC(s Snapshot) bool {
+	return s.ID == r.ID || s.Cluster == r.Cluster && r.beganBefore(s)
 }
 
-func (p AuthenticatedRange) beganBefore(s Snapshot) bool {
-	return p.From != "" && s.Rank() >= p.From
+func (r AuthenticatedRange) beganBefore(s Snapshot) bool {
+	return r.From != "" && s.Rank() >= r.From
 }
 
 // hadKnownSecret is false for the snapshots that a copy of the cluster has made since.
-func (p AuthenticatedRange) hadKnownSecret(s Snapshot) bool {
-	return s.ID == p.ID || p.hadMAC(s) && s.Rank() <= p.To
+func (r AuthenticatedRange) hadKnownSecret(s Snapshot) bool {
+	return s.ID == r.ID || r.hadMAC(s) && s.Rank() <= r.To
 }
 
 // encode returns the file of a snapshot, with its MAC.

@@ -41,10 +41,10 @@ type pendingBlock struct {
 }
 
 // copyBlocks returns when the destination has all blocks below the roots that the cluster has.
-func (s *backupRun) copyBlocks(ctx context.Context,
+func (b *backupRun) copyBlocks(ctx context.Context,
 	roots *Part) (memberUnreachable bool, err error) {
 	g, ctx := errgroup.WithContext(ctx)
-	c := &copier{backupRun: s, walk: newWalkID(), uploads: g, buffers: make(chan []byte, packBuffers),
+	c := &copier{backupRun: b, walk: newWalkID(), uploads: g, buffers: make(chan []byte, packBuffers),
 		pack: newPack(nil), inPack: make(map[string][]cid.Cid)}
 	for range packBuffers - 1 {
 		c.buffers <- nil

@@ -108,47 +108,47 @@ type faultyFolder struct {
 // A file has a bad sector if there is one with this suffix beside it.
 const badSuffix = ".bad"
 
-func (m *faultyFolder) readable(ctx context.Context, name string) error {
-	if _, err := m.Folder.ReadAt(ctx, name+badSuffix, nil, 0); !errors.Is(err, fs.ErrNotExist) {
+func (f *faultyFolder) readable(ctx context.Context, name string) error {
+	if _, err := f.Folder.ReadAt(ctx, name+badSuffix, nil, 0); !errors.Is(err, fs.ErrNotExist) {
 		return syscall.EIO
 	}
 	return nil
 }
 
-func (m *faultyFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	if err := m.readable(ctx, name); err != nil {
+func (f *faultyFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := f.readable(ctx, name); err != nil {
 		return nil, err
 	}
-	return m.Folder.Open(ctx, name)
+	return f.Folder.Open(ctx, name)
 }
 
-func (m *faultyFolder) ReadAt(ctx context.Context, name string, p []byte,
+func (f *faultyFolder) ReadAt(ctx context.Context, name string, p []byte,
 	offset int64) (int, error) {
-	if err := m.readable(ctx, name); err != nil {
+	if err := f.readable(ctx, name); err != nil {
 		return 0, err
 	}
-	return m.Folder.ReadAt(ctx, name, p, offset)
+	return f.Folder.ReadAt(ctx, name, p, offset)
 }
 
-func (m *faultyFolder) Put(ctx context.Context, name string, data []byte) error {
-	if m.left.Add(-1) < 0 {
+func (f *faultyFolder) Put(ctx context.Context, name string, data []byte) error {
+	if f.left.Add(-1) < 0 {
 		return errKilled
 	}
-	return m.Folder.Put(ctx, name, data)
+	return f.Folder.Put(ctx, name, data)
 }
 
-func (m *faultyFolder) Create(ctx context.Context, name string, write func(io.Writer) error) error {
-	if m.left.Add(-1) < 0 {
+func (f *faultyFolder) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	if f.left.Add(-1) < 0 {
 		return errKilled
 	}
-	return m.Folder.Create(ctx, name, write)
+	return f.Folder.Create(ctx, name, write)
 }
 
-func (m *faultyFolder) Remove(ctx context.Context, name string) error {
-	if m.left.Add(-1) < 0 {
+func (f *faultyFolder) Remove(ctx context.Context, name string) error {
+	if f.left.Add(-1) < 0 {
 		return errKilled
 	}
-	return m.Folder.Remove(ctx, name)
+	return f.Folder.Remove(ctx, name)
 }
 
 func (w *world) CheckExclusive(context.Context) error {

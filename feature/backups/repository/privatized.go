@@ -23,24 +23,24 @@ func hashBucketID(id string) string {
 }
 
 // Add enters the bucket with an ID.
-func (c PrivatizedBuckets) Add(id string, change Privatization) { c[hashBucketID(id)] = change }
+func (b PrivatizedBuckets) Add(id string, change Privatization) { b[hashBucketID(id)] = change }
 
 // Has reports whether the bucket with an ID is listed.
-func (c PrivatizedBuckets) Has(id string) bool {
-	_, found := c[hashBucketID(id)]
+func (b PrivatizedBuckets) Has(id string) bool {
+	_, found := b[hashBucketID(id)]
 	return found
 }
 
-func (c PrivatizedBuckets) finished() PrivatizedBuckets {
-	done := maps.Clone(c)
+func (b PrivatizedBuckets) finished() PrivatizedBuckets {
+	done := maps.Clone(b)
 	maps.DeleteFunc(done, func(_ string, change Privatization) bool { return !change.Done })
 	return done
 }
 
-// covers reports whether c has all the finished privatizations of a later list.
-func (c PrivatizedBuckets) covers(later PrivatizedBuckets) bool {
+// covers reports whether b has all the finished privatizations of a later list.
+func (b PrivatizedBuckets) covers(later PrivatizedBuckets) bool {
 	for key, change := range later.finished() {
-		if !c[key].Done || !c[key].Since.Equal(change.Since) {
+		if !b[key].Done || !b[key].Since.Equal(change.Since) {
 			return false
 		}
 	}

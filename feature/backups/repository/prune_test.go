@@ -244,11 +244,11 @@ type flakyFolder struct {
 	outages int
 }
 
-func (b *flakyFolder) List(ctx context.Context, dir string) (map[string]folder.File, error) {
-	if b.outages--; b.outages >= 0 {
+func (f *flakyFolder) List(ctx context.Context, dir string) (map[string]folder.File, error) {
+	if f.outages--; f.outages >= 0 {
 		return nil, os.ErrNotExist
 	}
-	return b.Folder.List(ctx, dir)
+	return f.Folder.List(ctx, dir)
 }
 
 func TestPruneRemovesNothingThatItHasNotAssessed(t *testing.T) {

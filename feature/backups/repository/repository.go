@@ -135,7 +135,7 @@ func checkFreeSpace(dir string) error {
 type freeSpaceGuard struct{ dir string }
 
 // Write implements io.Writer.
-func (w freeSpaceGuard) Write(p []byte) (int, error) { return len(p), checkFreeSpace(w.dir) }
+func (g freeSpaceGuard) Write(p []byte) (int, error) { return len(p), checkFreeSpace(g.dir) }
 
 type byteLimiter struct{ limiter *rate.Limiter }
 
@@ -147,10 +147,10 @@ func newByteLimiter(bytesPerSecond uint64) byteLimiter {
 	return byteLimiter{rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond/10, 1)))}
 }
 
-func (p byteLimiter) wait(ctx context.Context, bytes int) error {
-	for p.limiter != nil && bytes > 0 {
-		n := min(bytes, p.limiter.Burst())
-		if err := p.limiter.WaitN(ctx, n); err != nil {
+func (l byteLimiter) wait(ctx context.Context, bytes int) error {
+	for l.limiter != nil && bytes > 0 {
+		n := min(bytes, l.limiter.Burst())
+		if err := l.limiter.WaitN(ctx, n); err != nil {
 			return err
 		}
 		bytes -= n

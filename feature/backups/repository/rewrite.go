@@ -49,28 +49,28 @@ func (p *pack) isSparse(used int64) bool { return 2*(used+int64(len(carHeader)))
 // purge rewrites the packs that may have plaintext of a bucket that is now private. Those are all
 // with any block that the new snapshot does not need, because the old blocks of a bucket are
 // unknown. The packs of a previous snapshot that has been purged are clean.
-func (s *backupRun) purge(ctx context.Context, d *draft) error {
-	if len(d.privatized.finished()) == 0 && !s.Purge {
+func (b *backupRun) purge(ctx context.Context, d *draft) error {
+	if len(d.privatized.finished()) == 0 && !b.Purge {
 		return nil
 	}
 	d.purged = true
 	doubtful := maps.Clone(d.used)
-	clean := !s.Purge && s.previous.Purged && s.previous.Privatized.covers(d.privatized)
+	clean := !b.Purge && b.previous.Purged && b.previous.Privatized.covers(d.privatized)
 	maps.DeleteFunc(doubtful, func(name string, _ int64) bool {
-		_, before := s.previousUsed[name]
+		_, before := b.previousUsed[name]
 		return before && clean || name > d.lastOldPack
 	})
 	if len(doubtful) == 0 {
 		return nil
 	}
-	s.hooks.Step("looking for packs with unused blocks")
-	dirty, err := s.packsWithUnused(ctx, d.roots, doubtful)
+	b.hooks.Step("looking for packs with unused blocks")
+	dirty, err := b.packsWithUnused(ctx, d.roots, doubtful)
 	if err != nil || len(dirty) == 0 {
 		return err
 	}
-	s.purging = dirty
-	maps.Copy(s.rewrite, dirty)
-	if err := s.copyAndConfirm(ctx, d); err != nil {
+	b.purging = dirty
+	maps.Copy(b.rewrite, dirty)
+	if err := b.copyAndConfirm(ctx, d); err != nil {
 		return err
 	}
 	for name := range d.used {
@@ -83,12 +83,12 @@ func (s *backupRun) purge(ctx context.Context, d *draft) error {
 
 // salvage reads a block that no member supplies from its pack, if a purge gives that pack up.
 // Otherwise the snapshot would need the pack, and keep the removed content in it.
-func (s *backupRun) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bool) {
-	at, found, err := s.catalog.find(block)
-	if err != nil || !found || !s.purging[at.pack] {
+func (b *backupRun) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bool) {
+	at, found, err := b.catalog.find(block)
+	if err != nil || !found || !b.purging[at.pack] {
 		return nil, false
 	}
-	data, err = s.readRange(ctx, at)
+	data, err = b.readRange(ctx, at)
 	return data, err == nil && blockhash.Matches(ctx, block, data)
 }
 
@@ -97,9 +97,9 @@ func (s *backupRun) salvage(ctx context.Context, block cid.Cid) (data []byte, ok
 func (s Snapshot) MayKeepPlaintext() bool { return !s.Purged && len(s.Privatized.finished()) > 0 }
 
 // packsWithUnused returns the packs in among that have a block that no root references.
-func (s *backupRun) packsWithUnused(ctx context.Context, roots *Part,
+func (b *backupRun) packsWithUnused(ctx context.Context, roots *Part,
 	among packUsage) (map[packID]bool, error) {
-	walk := s.catalog.newAuditWalk()
+	walk := b.catalog.newAuditWalk()
 	walk.markAll = true
 	err := roots.eachRoot(func(r Root) error {
 		_, err := walk.lossCauses(ctx, r)
@@ -108,9 +108,9 @@ func (s *backupRun) packsWithUnused(ctx context.Context, roots *Part,
 	if err != nil {
 		return nil, err
 	}
-	dirty, err := s.catalog.packsWithUnvisited(ctx, walk.walk)
+	dirty, err := b.catalog.packsWithUnvisited(ctx, walk.walk)
 	maps.DeleteFunc(dirty, func(id packID, _ bool) bool {
-		p := s.catalog.packs[id]
+		p := b.catalog.packs[id]
 		return p == nil || among[p.name] == 0
 	})
 	return dirty, err

@@ -129,108 +129,108 @@ func (repo *Repository) Save(ctx context.Context, b Backup, w JobHooks) (Snapsho
 	}
 }
 
-func (s *backupRun) attempt(ctx context.Context, d *draft) (Snapshot, error) {
+func (b *backupRun) attempt(ctx context.Context, d *draft) (Snapshot, error) {
 	d.reset()
-	if err := s.begin(ctx); err != nil {
+	if err := b.begin(ctx); err != nil {
 		return Snapshot{}, err
 	}
 	for round := 1; round == 1 || d.mayImprove && round <= maxRounds; round++ {
 		privatized, after := d.privatized, d.lastOldPack
 		d.reset()
-		if err := s.prepare(ctx, d); err != nil {
+		if err := b.prepare(ctx, d); err != nil {
 			return Snapshot{}, err
 		}
 		if round > 1 && privatized.covers(d.privatized) {
 			d.lastOldPack = after
 		}
 	}
-	if err := s.purge(ctx, d); err != nil {
+	if err := b.purge(ctx, d); err != nil {
 		return Snapshot{}, err
 	}
-	return s.publish(ctx, d)
+	return b.publish(ctx, d)
 }
 
 // begin reads the destination.
-func (s *backupRun) begin(ctx context.Context) (err error) {
-	s.hooks.Step("reading the lists")
-	if s.earlier, err = s.Snapshots(ctx); err != nil {
+func (b *backupRun) begin(ctx context.Context) (err error) {
+	b.hooks.Step("reading the lists")
+	if b.earlier, err = b.Snapshots(ctx); err != nil {
 		return err
 	}
-	if err := s.CheckChain(s.earlier); err != nil {
+	if err := b.CheckChain(b.earlier); err != nil {
 		return err
 	}
-	if err := s.sync(ctx, nil); err != nil {
+	if err := b.sync(ctx, nil); err != nil {
 		return err
 	}
-	s.previous, s.previousUsed = Snapshot{}, nil
-	if len(s.earlier) > 0 {
-		s.previous = s.earlier[len(s.earlier)-1]
+	b.previous, b.previousUsed = Snapshot{}, nil
+	if len(b.earlier) > 0 {
+		b.previous = b.earlier[len(b.earlier)-1]
 	}
-	if len(s.previous.Parts) > 0 && !s.previous.Suspect() {
-		s.previousUsed, _ = s.usageOf(ctx, s.previous) // an error only delays a rewrite
+	if len(b.previous.Parts) > 0 && !b.previous.Suspect() {
+		b.previousUsed, _ = b.usageOf(ctx, b.previous) // an error only delays a rewrite
 	}
-	s.rewrite, s.purging = s.catalog.unusablePacks(), nil
-	maps.Copy(s.rewrite, s.catalog.sparsePacks(s.previous, s.previousUsed))
-	s.last = s.previous.Rank()
-	for _, p := range s.catalog.packs {
-		s.last = max(s.last, p.name)
+	b.rewrite, b.purging = b.catalog.unusablePacks(), nil
+	maps.Copy(b.rewrite, b.catalog.sparsePacks(b.previous, b.previousUsed))
+	b.last = b.previous.Rank()
+	for _, p := range b.catalog.packs {
+		b.last = max(b.last, p.name)
 	}
 	return nil
 }
 
 // pruneForSpace prunes a full destination. It leaves the packs with which the backup would resume.
-func (s *backupRun) pruneForSpace(ctx context.Context, d *draft) (freed bool, err error) {
-	if err := s.sync(ctx, nil); err != nil { // the catalog has packs whose upload has failed
+func (b *backupRun) pruneForSpace(ctx context.Context, d *draft) (freed bool, err error) {
+	if err := b.sync(ctx, nil); err != nil { // the catalog has packs whose upload has failed
 		return false, err
 	}
-	if err := s.findUsedPacks(ctx, d); err != nil {
+	if err := b.findUsedPacks(ctx, d); err != nil {
 		return false, err
 	}
 	maps.DeleteFunc(d.used, func(name string, bytes int64) bool {
-		return s.catalog.packs[idOf(name)].isSparse(bytes)
+		return b.catalog.packs[idOf(name)].isSparse(bytes)
 	})
-	pruned, err := s.prune(ctx, s.Keep, d.used, false, s.hooks)
+	pruned, err := b.prune(ctx, b.Keep, d.used, false, b.hooks)
 	return pruned.Packs+pruned.Snapshots > 0, err
 }
 
 // prepare takes the state, and copies its blocks.
-func (s *backupRun) prepare(ctx context.Context, d *draft) error {
-	s.hooks.Step("saving the state")
-	d.Taken, d.SecretMark, d.lastOldPack = s.o.Now().UTC(), s.o.Secrets.Mark(), s.last
-	if err := s.Capture(ctx, func(m ClusterState) error { return s.capture(m, d) }); err != nil {
+func (b *backupRun) prepare(ctx context.Context, d *draft) error {
+	b.hooks.Step("saving the state")
+	d.Taken, d.SecretMark, d.lastOldPack = b.o.Now().UTC(), b.o.Secrets.Mark(), b.last
+	if err := b.Capture(ctx, func(m ClusterState) error { return b.capture(m, d) }); err != nil {
 		return fmt.Errorf("save the state: %w", err)
 	}
-	return s.copyAndConfirm(ctx, d)
+	return b.copyAndConfirm(ctx, d)
 }
 
-func (s *backupRun) copyAndConfirm(ctx context.Context, d *draft) (err error) {
-	s.hooks.Step("copying content")
-	if d.memberUnreachable, err = s.copyBlocks(ctx, d.roots); err != nil {
+func (b *backupRun) copyAndConfirm(ctx context.Context, d *draft) (err error) {
+	b.hooks.Step("copying content")
+	if d.memberUnreachable, err = b.copyBlocks(ctx, d.roots); err != nil {
 		return err
 	}
-	if err := s.catalog.flush(); err != nil {
+	if err := b.catalog.flush(); err != nil {
 		return err
 	}
-	s.hooks.Step("confirming the content")
-	return s.findUsedPacks(ctx, d)
+	b.hooks.Step("confirming the content")
+	return b.findUsedPacks(ctx, d)
 }
 
 // findUsedPacks finds the packs that the new snapshot needs, and counts the roots with missing
 // blocks.
-func (s *backupRun) findUsedPacks(ctx context.Context, d *draft) error {
+func (b *backupRun) findUsedPacks(ctx context.Context, d *draft) error {
 	d.Lacking, d.Bytes, d.mayImprove = 0, 0, false
-	walk := s.catalog.newAuditWalk()
+	walk := b.catalog.newAuditWalk()
 	err := d.roots.eachRoot(func(r Root) error {
 		causes, err := walk.lossCauses(ctx, r)
 		if len(causes) > 0 {
 			d.Lacking++
-			d.mayImprove = d.mayImprove || r.Tree || s.NeverFound == nil || !s.NeverFound(ctx, r.Cid)
+			d.mayImprove = d.mayImprove || r.Tree || b.NeverFound == nil || !b.NeverFound(ctx, r.Cid)
 		}
 		return err
 	})
 	d.used = make(packUsage, len(walk.used))
 	for id, bytes := range walk.used {
-		p := s.catalog.packs[id]
+		p := b.catalog.packs[id]
 		d.used[p.name] = bytes
 		d.Bytes += uint64(p.listedSize)
 	}
@@ -238,12 +238,12 @@ func (s *backupRun) findUsedPacks(ctx context.Context, d *draft) error {
 	return err
 }
 
-func (s *backupRun) capture(m ClusterState, d *draft) (err error) {
+func (b *backupRun) capture(m ClusterState, d *draft) (err error) {
 	d.privatized = m.Privatized
-	if d.state, err = s.compress(m.State); err != nil {
+	if d.state, err = b.compress(m.State); err != nil {
 		return err
 	}
-	d.roots, err = s.compress(func(w io.Writer) error {
+	d.roots, err = b.compress(func(w io.Writer) error {
 		var record []byte
 		return m.Roots(func(r Root, unknown error) error {
 			if unknown != nil {
@@ -260,9 +260,9 @@ func (s *backupRun) capture(m ClusterState, d *draft) (err error) {
 }
 
 // reportMissing reports each root that is incomplete in the new snapshot.
-func (s *backupRun) reportMissing(ctx context.Context, d *draft) error {
+func (b *backupRun) reportMissing(ctx context.Context, d *draft) error {
 	for _, err := range d.rootErrors {
-		s.hooks.Report(Problem{Reason: err.Error()})
+		b.hooks.Report(Problem{Reason: err.Error()})
 	}
 	if d.Lacking == 0 {
 		return nil
@@ -271,11 +271,11 @@ func (s *backupRun) reportMissing(ctx context.Context, d *draft) error {
 	if d.memberUnreachable {
 		reason = "some of its blocks are missing, and not all members have answered"
 	}
-	walk := s.catalog.newAuditWalk()
+	walk := b.catalog.newAuditWalk()
 	return d.roots.eachRoot(func(r Root) error {
 		causes, err := walk.lossCauses(ctx, r)
 		if len(causes) > 0 {
-			s.hooks.Report(Problem{Cid: r.Cid.String(), Name: r.Name, Reason: reason})
+			b.hooks.Report(Problem{Cid: r.Cid.String(), Name: r.Name, Reason: reason})
 		}
 		return err
 	})

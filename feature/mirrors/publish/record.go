@@ -44,19 +44,19 @@ type list struct {
 type record = records.Record[list]
 
 // isShownBy reports whether a name has had no other version since the list's latest one.
-func (r list) isShownBy(n api.Name) bool {
+func (l list) isShownBy(n api.Name) bool {
 	v := n.Current()
-	return v.Cid != "" && v.Cid == r.Cid && v.Latest().At.Equal(r.At)
+	return v.Cid != "" && v.Cid == l.Cid && v.Latest().At.Equal(l.At)
 }
 
 // toAPI describes a list to the owner of ctx.
-func (r list) toAPI(ctx context.Context, n api.Name) api.PublishedList {
+func (l list) toAPI(ctx context.Context, n api.Name) api.PublishedList {
 	if !consensus.OwnerOf(ctx).May(consensus.See, consensus.KindPin, consensus.Anybody) {
-		r.LeftOut = 0
+		l.LeftOut = 0
 	}
-	return api.PublishedList{Label: n.Label, IPNS: n.IPNS, Cid: r.Cid, Pins: r.Pins, Bytes: r.Bytes,
-		Problem: r.Problem, LeftOut: r.LeftOut, Selection: api.ListSelection{Name: r.Selection.Name,
-			Label: r.Selection.Label, Account: cmp.Or(r.Selection.Account, api.OperatorID)}}
+	return api.PublishedList{Label: n.Label, IPNS: n.IPNS, Cid: l.Cid, Pins: l.Pins, Bytes: l.Bytes,
+		Problem: l.Problem, LeftOut: l.LeftOut, Selection: api.ListSelection{Name: l.Selection.Name,
+			Label: l.Selection.Label, Account: cmp.Or(l.Selection.Account, api.OperatorID)}}
 }
 
 // nameAt returns the zero name if there is none that the owner of ctx may see.

@@ -130,6 +130,6 @@ func (l *Lists) stage(ctx context.Context, all *pages.Set, r *list) (release fun
 }
 
 // nameRequest returns the request that publishes the staged version.
-func (r list) nameRequest() api.NameRequest {
-	return api.NameRequest{Cid: r.Cid, Project: listProject}
+func (l list) nameRequest() api.NameRequest {
+	return api.NameRequest{Cid: l.Cid, Project: listProject}
 }

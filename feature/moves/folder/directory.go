@@ -148,8 +148,8 @@ func markFull(err error) error {
 // diskFullWriter applies markFull to the errors of a file.
 type diskFullWriter struct{ file *os.File }
 
-func (m diskFullWriter) Write(p []byte) (int, error) {
-	n, err := m.file.Write(p)
+func (w diskFullWriter) Write(p []byte) (int, error) {
+	n, err := w.file.Write(p)
 	return n, markFull(err)
 }
 
@@ -204,10 +204,10 @@ type minFreeWriter struct {
 	minFree int64
 }
 
-func (s minFreeWriter) Write(p []byte) (int, error) {
-	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < s.minFree {
+func (w minFreeWriter) Write(p []byte) (int, error) {
+	if space, err := disk.Measure(w.dir); err == nil && space.Free-int64(len(p)) < w.minFree {
 		return 0, fmt.Errorf("%w: it would fill the disk of the peer's data; write to another disk",
 			ErrFull)
 	}
-	return s.Writer.Write(p)
+	return w.Writer.Write(p)
 }

@@ -93,4 +93,4 @@ func codeOf(err error) string {
 // notExistError is the error for a missing object or bucket.
 type notExistError struct{ error }
 
-func (a notExistError) Unwrap() []error { return []error{a.error, fs.ErrNotExist} }
+func (e notExistError) Unwrap() []error { return []error{e.error, fs.ErrNotExist} }

@@ -69,39 +69,39 @@ func fingerprint(text string) uint64 {
 }
 
 // addItem records the CID of an entry.
-func (s *furtherCIDs) addItem(text string) {
+func (fc *furtherCIDs) addItem(text string) {
 	key := fingerprint(text)
-	delete(s.unread, key)
-	if len(s.items) < maxRemembered {
-		s.items[key] = true
+	delete(fc.unread, key)
+	if len(fc.items) < maxRemembered {
+		fc.items[key] = true
 	}
 }
 
 // addFields records the CIDs in the unread fields of an item whose own CID is own.
-func (s *furtherCIDs) addFields(unread []field, own string) {
+func (fc *furtherCIDs) addFields(unread []field, own string) {
 	for _, f := range unread {
 		for _, text := range f.possibleCIDs() {
 			key := fingerprint(text)
-			if s.overflow != "" || s.items[key] || !isOtherCID(text, own) {
+			if fc.overflow != "" || fc.items[key] || !isOtherCID(text, own) {
 				continue
 			}
 			label := f.label
 			if label != unlabeled {
 				label = strconv.Quote(printable(label))
 			}
-			if len(s.unread) < maxRemembered {
-				s.unread[key] = label
+			if len(fc.unread) < maxRemembered {
+				fc.unread[key] = label
 			} else {
-				s.overflow = label
+				fc.overflow = label
 			}
 		}
 	}
 }
 
-func (s *furtherCIDs) labels() []string {
-	labels := slices.Collect(maps.Values(s.unread))
-	if s.overflow != "" {
-		labels = append(labels, s.overflow)
+func (fc *furtherCIDs) labels() []string {
+	labels := slices.Collect(maps.Values(fc.unread))
+	if fc.overflow != "" {
+		labels = append(labels, fc.overflow)
 	}
 	slices.Sort(labels)
 	return slices.Compact(labels)

@@ -100,11 +100,11 @@ func (k contentKey) rangeOf(leaf []byte, from, to int64) (leafRange, error) {
 	if int64(len(leaf)-head) < to {
 		return leafRange{}, fmt.Errorf("it has %d bytes, and its file needs %d", len(leaf), int64(head)+to)
 	}
-	p := leafRange{data: leaf[head:][from:to]}
+	r := leafRange{data: leaf[head:][from:to]}
 	if k.block != nil {
-		p.stream = k.streamAt(leaf[:head], from)
+		r.stream = k.streamAt(leaf[:head], from)
 	}
-	return p, nil
+	return r, nil
 }
 
 // streamAt returns the key stream of a leaf from an offset.
@@ -121,23 +121,23 @@ func (k contentKey) streamAt(first []byte, offset int64) cipher.Stream {
 }
 
 // take moves the first bytes of the leaf range to a buffer, decrypted, and returns their number.
-func (p *leafRange) take(to []byte) int {
-	n := min(len(to), len(p.data))
-	if p.stream == nil {
-		copy(to, p.data)
+func (r *leafRange) take(to []byte) int {
+	n := min(len(to), len(r.data))
+	if r.stream == nil {
+		copy(to, r.data)
 	} else {
-		p.stream.XORKeyStream(to[:n], p.data[:n])
+		r.stream.XORKeyStream(to[:n], r.data[:n])
 	}
-	p.data = p.data[n:]
+	r.data = r.data[n:]
 	return n
 }
 
 // writeTo writes all bytes of the leaf range.
-func (p *leafRange) writeTo(w io.Writer) (int, error) {
-	if p.stream == nil {
-		return w.Write(p.data)
+func (r *leafRange) writeTo(w io.Writer) (int, error) {
+	if r.stream == nil {
+		return w.Write(r.data)
 	}
-	plain := pool.Get(len(p.data))
+	plain := pool.Get(len(r.data))
 	defer pool.Put(plain)
-	return w.Write(plain[:p.take(plain)])
+	return w.Write(plain[:r.take(plain)])
 }

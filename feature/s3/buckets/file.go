@@ -47,36 +47,36 @@ type fileBuilder struct {
 }
 
 // flush stores the new nodes.
-func (t *fileBuilder) flush(ctx context.Context) error {
-	nodes := t.unstored
-	t.unstored = nil
+func (b *fileBuilder) flush(ctx context.Context) error {
+	nodes := b.unstored
+	b.unstored = nil
 	if err := ctx.Err(); err != nil || len(nodes) == 0 {
 		return err
 	}
-	return t.to.dag.AddMany(ctx, nodes)
+	return b.to.dag.AddMany(ctx, nodes)
 }
 
-func (t *fileBuilder) add(ctx context.Context, level int, p fileNode) error {
-	if level == len(t.levels) {
-		t.levels = append(t.levels, nil)
+func (b *fileBuilder) add(ctx context.Context, level int, p fileNode) error {
+	if level == len(b.levels) {
+		b.levels = append(b.levels, nil)
 	}
-	if len(t.levels[level]) == maxLinks {
-		if err := t.close(ctx, level); err != nil {
+	if len(b.levels[level]) == maxLinks {
+		if err := b.close(ctx, level); err != nil {
 			return err
 		}
 	}
-	t.levels[level] = append(t.levels[level], p)
+	b.levels[level] = append(b.levels[level], p)
 	return nil
 }
 
 // close creates the parent node for the parentless nodes at one level of the tree.
-func (t *fileBuilder) close(ctx context.Context, level int) error {
+func (b *fileBuilder) close(ctx context.Context, level int) error {
 	file, node := unixfs.NewFSNode(unixfs.TFile), new(merkledag.ProtoNode)
 	if err := node.SetCidBuilder(merkledag.V1CidPrefix()); err != nil {
 		return err
 	}
 	var below uint64
-	for _, p := range t.levels[level] {
+	for _, p := range b.levels[level] {
 		file.AddBlockSize(uint64(p.size))
 		if err := node.AddRawLink("", &ipld.Link{Cid: p.cid, Size: p.dagSize}); err != nil {
 			return err
@@ -88,22 +88,22 @@ func (t *fileBuilder) close(ctx context.Context, level int) error {
 		return err
 	}
 	node.SetData(data)
-	if t.unstored = append(t.unstored, node); len(t.unstored) >= maxLinks { // only in a join
-		if err := t.flush(ctx); err != nil {
+	if b.unstored = append(b.unstored, node); len(b.unstored) >= maxLinks { // only in a join
+		if err := b.flush(ctx); err != nil {
 			return err
 		}
 	}
-	t.levels[level] = t.levels[level][:0]
+	b.levels[level] = b.levels[level][:0]
 	parent := fileNode{node.Cid(), int64(file.FileSize()), below + uint64(len(node.RawData()))}
-	return t.add(ctx, level+1, parent)
+	return b.add(ctx, level+1, parent)
 }
 
 // addLeaves hashes the next chunks of the file together, and stores them. It owns their buffers.
-func (t *fileBuilder) addLeaves(ctx context.Context, chunks ...[]byte) error {
+func (b *fileBuilder) addLeaves(ctx context.Context, chunks ...[]byte) error {
 	leaves := make([][]byte, len(chunks))
 	for i, data := range chunks {
-		leaves[i] = t.to.key.leaf(data)
-		if t.to.key.block != nil { // encryption has copied the data
+		leaves[i] = b.to.key.leaf(data)
+		if b.to.key.block != nil { // encryption has copied the data
 			pool.Put(data)
 		}
 	}
@@ -113,33 +113,33 @@ func (t *fileBuilder) addLeaves(ctx context.Context, chunks ...[]byte) error {
 		if err != nil {
 			return err
 		}
-		t.unstored = append(t.unstored, &merkledag.RawNode{Block: leaf})
+		b.unstored = append(b.unstored, &merkledag.RawNode{Block: leaf})
 		p := fileNode{leaf.Cid(), int64(len(chunks[i])), uint64(len(leaves[i]))}
-		if err := t.add(ctx, 0, p); err != nil {
+		if err := b.add(ctx, 0, p); err != nil {
 			return err
 		}
 	}
-	return t.flush(ctx)
+	return b.flush(ctx)
 }
 
-func (t *fileBuilder) finish(ctx context.Context) (Content, error) {
-	if len(t.levels) == 0 {
-		if err := t.addLeaves(ctx, []byte{}); err != nil {
+func (b *fileBuilder) finish(ctx context.Context) (Content, error) {
+	if len(b.levels) == 0 {
+		if err := b.addLeaves(ctx, []byte{}); err != nil {
 			return Content{}, err
 		}
 	}
 	level := 0
-	for ; level < len(t.levels)-1 || len(t.levels[level]) > 1; level++ {
-		if err := t.close(ctx, level); err != nil {
+	for ; level < len(b.levels)-1 || len(b.levels[level]) > 1; level++ {
+		if err := b.close(ctx, level); err != nil {
 			return Content{}, err
 		}
 	}
-	if err := t.flush(ctx); err != nil {
+	if err := b.flush(ctx); err != nil {
 		return Content{}, err
 	}
-	root := t.levels[level][0]
+	root := b.levels[level][0]
 	return Content{Cid: root.cid.String(), Size: root.size, DAGSize: root.dagSize,
-		SealedKey: t.to.key.sealed}, nil
+		SealedKey: b.to.key.sealed}, nil
 }
 
 // stickyReader remembers the first error of a reader. The chunker drops an error that comes with
@@ -160,18 +160,18 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 // FromReader returns a Source that stores the bytes of r. Their MD5 is the ETag.
 func FromReader(r io.Reader) Source {
 	return func(ctx context.Context, to Target) (Content, error) {
-		in, sum, t := &stickyReader{Reader: r}, md5.New(), &fileBuilder{to: to}
+		in, sum, b := &stickyReader{Reader: r}, md5.New(), &fileBuilder{to: to}
 		var storing errgroup.Group // hashes and stores some leaves while the next ones are read
 		for splitter := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
 			chunks := nextChunks(splitter, sum)
 			if storing.Wait() != nil || in.err != nil && in.err != io.EOF {
 				break
 			}
-			if len(chunks) == 1 && len(t.levels) == 0 {
+			if len(chunks) == 1 && len(b.levels) == 0 {
 				return oneLeaf(ctx, to, chunks[0], sum)
 			}
 			storing.Go(func() error {
-				return request.Run(ctx, func() error { return t.addLeaves(ctx, chunks...) })
+				return request.Run(ctx, func() error { return b.addLeaves(ctx, chunks...) })
 			})
 		}
 		if err := storing.Wait(); err != nil {
@@ -180,7 +180,7 @@ func FromReader(r io.Reader) Source {
 		if in.err != io.EOF {
 			return Content{}, fmt.Errorf("read the upload: %w", in.err)
 		}
-		c, err := t.finish(ctx)
+		c, err := b.finish(ctx)
 		if err != nil {
 			return Content{}, err
 		}

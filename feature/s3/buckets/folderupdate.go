@@ -23,23 +23,23 @@ type folderUpdate struct {
 }
 
 // root returns the new root folder.
-func (r folderUpdate) root(ctx context.Context, old cid.Cid, keys []string) (ipld.Node, error) {
-	node, err := r.dag.Get(ctx, old)
+func (u folderUpdate) root(ctx context.Context, old cid.Cid, keys []string) (ipld.Node, error) {
+	node, err := u.dag.Get(ctx, old)
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(keys, r.errorKey) {
+	if slices.Contains(keys, u.errorKey) {
 		keys = append(slices.Clip(keys), errorFile)
 	}
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !isPath(key) })
-	return r.folder(ctx, node, "", keys)
+	return u.folder(ctx, node, "", keys)
 }
 
 // folder returns the updated folder for a key prefix. The changed keys are given without that
 // prefix. old is nil for a new folder.
-func (r folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
+func (u folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
 	changed []string) (ipld.Node, error) {
-	dir, err := r.open(old)
+	dir, err := u.open(old)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (r folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}
-		after, err := r.entry(ctx, before, prefix+name, below[name])
+		after, err := u.entry(ctx, before, prefix+name, below[name])
 		if err != nil {
 			return nil, err
 		}
@@ -70,12 +70,12 @@ func (r folderUpdate) folder(ctx context.Context, old ipld.Node, prefix string,
 			return nil, err
 		}
 	}
-	node, err := r.dag.store(ctx, dir)
+	node, err := u.dag.store(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	if _, sharded := dir.(*ufsio.HAMTDirectory); sharded && removed {
-		return r.unshardIfSmall(ctx, node)
+		return u.unshardIfSmall(ctx, node)
 	}
 	return node, nil
 }
@@ -96,11 +96,11 @@ func groupByName(paths []string) map[string][]string {
 
 // open opens a folder for changes. A sharded folder stays sharded, because boxo's unsharding
 // depends on the order of the changes, and uses a different threshold than its sharding.
-func (r folderUpdate) open(node ipld.Node) (ufsio.Directory, error) {
+func (u folderUpdate) open(node ipld.Node) (ufsio.Directory, error) {
 	if node == nil {
-		return r.dag.newFolder()
+		return u.dag.newFolder()
 	}
-	dir, err := ufsio.NewDirectoryFromNode(r.dag, node)
+	dir, err := ufsio.NewDirectoryFromNode(u.dag, node)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (r folderUpdate) open(node ipld.Node) (ufsio.Directory, error) {
 
 // entry returns the folder or the file for a key, or nil. A folder hides a file of the same name.
 // changed lists the changed keys in that folder, relative to it.
-func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
+func (u folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 	changed []string) (ipld.Node, error) {
 	if !isFolder(old) {
 		old = nil
@@ -124,14 +124,14 @@ func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 		return old, nil
 	}
 	if len(changed) > 0 {
-		folder, err := r.folder(ctx, old, key+"/", changed)
+		folder, err := u.folder(ctx, old, key+"/", changed)
 		if err != nil {
 			return nil, err
 		}
 		if len(folder.Links()) > 0 {
 			return folder, nil
 		}
-		own, err := r.head(ctx, key+"/")
+		own, err := u.head(ctx, key+"/")
 		if err != nil {
 			return nil, err
 		}
@@ -139,7 +139,7 @@ func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 			return folder, nil
 		}
 	}
-	o, err := r.shownAt(ctx, key, r.errorKey)
+	o, err := u.shownAt(ctx, key, u.errorKey)
 	if err != nil {
 		return nil, err
 	}
@@ -152,8 +152,8 @@ func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 var errLarge = errors.New("the folder needs shards")
 
 // unshardIfSmall builds a sharded folder again from its entries, unless it certainly needs shards.
-func (r folderUpdate) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.Node, error) {
-	sharded, err := r.open(node)
+func (u folderUpdate) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.Node, error) {
+	sharded, err := u.open(node)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +173,7 @@ func (r folderUpdate) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.
 	if err != nil {
 		return nil, err
 	}
-	dir, err := r.dag.newFolder()
+	dir, err := u.dag.newFolder()
 	if err != nil {
 		return nil, err
 	}
@@ -183,5 +183,5 @@ func (r folderUpdate) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.
 			return nil, err
 		}
 	}
-	return r.dag.store(ctx, dir)
+	return u.dag.store(ctx, dir)
 }

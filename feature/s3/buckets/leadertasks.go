@@ -77,9 +77,9 @@ type pendingNote struct {
 	first, changed time.Time
 }
 
-func (s pendingNote) isDue(now time.Time) bool {
+func (n pendingNote) isDue(now time.Time) bool {
 	// The time is rounded, because two pauses between rounds may add up to slightly less.
-	return now.Sub(s.changed).Round(quietPeriod/100) >= quietPeriod || now.Sub(s.first) >= maxDelay
+	return now.Sub(n.changed).Round(quietPeriod/100) >= quietPeriod || now.Sub(n.first) >= maxDelay
 }
 
 func (w *noteWorker) round(ctx context.Context) (more bool, err error) {

@@ -17,10 +17,10 @@ type stubNode struct {
 }
 
 // Cid implements ipld.Node.
-func (e stubNode) Cid() cid.Cid { return e.cid }
+func (n stubNode) Cid() cid.Cid { return n.cid }
 
 // Size implements ipld.Node.
-func (e stubNode) Size() (uint64, error) { return e.dagSize, nil }
+func (n stubNode) Size() (uint64, error) { return n.dagSize, nil }
 
 func stubOf(o Object) (ipld.Node, error) {
 	c, err := cid.Decode(o.Cid)

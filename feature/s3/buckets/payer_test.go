@@ -30,58 +30,58 @@ func withQuota(id string) consensus.Owner {
 
 // newHandOver prepares the hand-over of a bucket, alone or with its whole account.
 func newHandOver(t *testing.T, s *Store, name string, wholeAccount bool) handOver {
-	g := handOver{t: t, ctx: consensus.AsOperator(t.Context())}
-	testkit.Must(t, s.Create(consensus.WithOwner(g.ctx, withQuota("giver "+name)), name, Settings{}))
-	b, err := s.Bucket(g.ctx, name)
+	h := handOver{t: t, ctx: consensus.AsOperator(t.Context())}
+	testkit.Must(t, s.Create(consensus.WithOwner(h.ctx, withQuota("giver "+name)), name, Settings{}))
+	b, err := s.Bucket(h.ctx, name)
 	testkit.Must(t, err)
-	g.object = put(t, b, Object{Key: "old"}, "old "+name)
-	g.upload, err = b.Begin(g.ctx, Object{Key: "upload"}, "")
+	h.object = put(t, b, Object{Key: "old"}, "old "+name)
+	h.upload, err = b.Begin(h.ctx, Object{Key: "upload"}, "")
 	testkit.Must(t, err)
-	g.part, err = b.PutPart(g.ctx, g.upload, 1, FromContent(g.object.Content))
+	h.part, err = b.PutPart(h.ctx, h.upload, 1, FromContent(h.object.Content))
 	testkit.Must(t, err)
-	g.Bucket = new(*b)
-	g.give = func() {
+	h.Bucket = new(*b)
+	h.give = func() {
 		heir := withQuota("heir " + name)
-		_, err := s.HandOver(g.ctx, g.Account, heir)
+		_, err := s.HandOver(h.ctx, h.Account, heir)
 		testkit.Must(t, err)
 		if wholeAccount {
-			_, err = s.o.Pins.Accounts.HandOver(g.ctx, g.Account, heir)
+			_, err = s.o.Pins.Accounts.HandOver(h.ctx, h.Account, heir)
 		} else {
-			err = s.o.Pins.Accounts.HandOverClaims(g.ctx, b.claimant(), heir, b.rootsDuringWrites)
+			err = s.o.Pins.Accounts.HandOverClaims(h.ctx, b.claimant(), heir, b.rootsDuringWrites)
 		}
 		testkit.Must(t, err)
 	}
-	return g
+	return h
 }
 
 // body returns content whose bucket is handed over while it is stored.
-func (g handOver) body(text string) Source {
+func (h handOver) body(text string) Source {
 	from := FromReader(strings.NewReader(text))
 	return func(ctx context.Context, to Target) (Content, error) {
-		g.give()
+		h.give()
 		return from(ctx, to)
 	}
 }
 
 // expectHeirPays checks that all claims of the bucket count for the new owner alone.
-func (g handOver) expectHeirPays() {
-	entries, err := g.s.o.State.Entries(g.ctx, clusterapi.CidUndef, 999)
-	testkit.Must(g.t, err)
-	heir := "heir " + g.Name
+func (h handOver) expectHeirPays() {
+	entries, err := h.s.o.State.Entries(h.ctx, clusterapi.CidUndef, 999)
+	testkit.Must(h.t, err)
+	heir := "heir " + h.Name
 	for _, entry := range entries {
-		claim := entry.ClaimOf(g.claimant())
+		claim := entry.ClaimOf(h.claimant())
 		if !claim.Pin.Defined() {
 			continue
 		}
-		charges, err := g.s.o.State.Charges(g.ctx, entry.Cid)
-		testkit.Must(g.t, err)
+		charges, err := h.s.o.State.Charges(h.ctx, entry.Cid)
+		testkit.Must(h.t, err)
 		if claim.Account != heir || len(charges) != 1 || charges[0].Account != heir {
-			g.t.Errorf("%s belongs to %q, with the charges %+v", claim.Pin.Name, claim.Account, charges)
+			h.t.Errorf("%s belongs to %q, with the charges %+v", claim.Pin.Name, claim.Account, charges)
 		}
 	}
-	for account, pays := range map[string]bool{g.Account: false, heir: true} {
-		if used, err := g.s.o.State.Usage(g.ctx, account); err != nil || (used.Bytes > 0) != pays {
-			g.t.Errorf("%s uses %+v, %v", account, used, err)
+	for account, pays := range map[string]bool{h.Account: false, heir: true} {
+		if used, err := h.s.o.State.Usage(h.ctx, account); err != nil || (used.Bytes > 0) != pays {
+			h.t.Errorf("%s uses %+v, %v", account, used, err)
 		}
 	}
 }
@@ -90,8 +90,8 @@ func errorOf(_ any, err error) error { return err }
 
 func writesDuringHandOver() map[string]func(handOver) error {
 	return map[string]func(handOver) error{
-		"put": func(g handOver) error {
-			return errorOf(g.Put(g.ctx, Object{Key: "new"}, g.body(g.Name), nil))
+		"put": func(h handOver) error {
+			return errorOf(h.Put(h.ctx, Object{Key: "new"}, h.body(h.Name), nil))
 		},
 		"overwrite": func(g handOver) error {
 			return errorOf(g.Put(g.ctx, Object{Key: "old"}, g.body(g.Name), nil))

@@ -45,7 +45,7 @@ func (all *buildCache) take(bucket string) *siteBuild {
 }
 
 // put caches a website build. If there are too many, it discards some other one.
-func (all *buildCache) put(bucket string, d *siteBuild) {
+func (all *buildCache) put(bucket string, b *siteBuild) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.byBucket == nil {
@@ -61,12 +61,12 @@ func (all *buildCache) put(bucket string, d *siteBuild) {
 		old.discard()
 		delete(all.byBucket, other)
 	}
-	all.byBucket[bucket] = d
+	all.byBucket[bucket] = b
 }
 
-func (d *siteBuild) discard() {
-	if d.changes != nil {
-		d.changes.Close()
+func (b *siteBuild) discard() {
+	if b.changes != nil {
+		b.changes.Close()
 	}
 }
 

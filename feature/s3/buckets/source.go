@@ -83,13 +83,13 @@ type plaintextGuard struct {
 }
 
 // AddMany implements ipld.DAGService.
-func (w plaintextGuard) AddMany(ctx context.Context, nodes []ipld.Node) error {
-	now, err := w.bucket.reload(ctx)
+func (g plaintextGuard) AddMany(ctx context.Context, nodes []ipld.Node) error {
+	now, err := g.bucket.reload(ctx)
 	if err != nil {
 		return err
 	}
 	if now.IsPrivate() {
 		return ErrWentPrivate
 	}
-	return w.DAGService.AddMany(ctx, nodes)
+	return g.DAGService.AddMany(ctx, nodes)
 }

@@ -118,11 +118,11 @@ func (c *cluster) Commit(ctx context.Context, o consensus.CommitOptions,
 
 // lead makes a new process the leader, with an authority in its settings. Without an address
 // certmagic would use that of another test.
-func (c *cluster) lead(a *pebble) *Certs { return c.leadAs(a, "first@example.org") }
+func (c *cluster) lead(p *pebble) *Certs { return c.leadAs(p, "first@example.org") }
 
-func (c *cluster) leadAs(a *pebble, email string) *Certs {
+func (c *cluster) leadAs(p *pebble, email string) *Certs {
 	opened := Open(Options{State: c, Hosts: c, Now: c.now, Logger: slog.New(slog.DiscardHandler),
-		Settings: Settings{Directory: a.directory, Roots: a.roots, Email: email,
+		Settings: Settings{Directory: p.directory, Roots: p.roots, Email: email,
 			HTTP: c.plain.Addr().String(), HTTPS: c.secure.Addr().String()}})
 	c.t.Cleanup(func() { opened.Close() })
 	c.use(opened)
@@ -194,32 +194,32 @@ const (
 
 func (c *cluster) startPebble() *pebble {
 	quiet := log.New(io.Discard, "", 0)
-	a := &pebble{db: db.NewMemoryStore(), roots: x509.NewCertPool()}
+	p := &pebble{db: db.NewMemoryStore(), roots: x509.NewCertPool()}
 	port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 	dns := dnstest.Start(c.t, c.host+" A 127.0.0.1", "www."+c.host+" A 127.0.0.1")
-	issuing := ca.New(quiet, a.db, "", "ecdsa", 0, 1,
+	issuing := ca.New(quiet, p.db, "", "ecdsa", 0, 1,
 		map[string]ca.Profile{"default": {ValidityPeriod: uint64(90 * day / time.Second)}})
-	server := wfe.New(quiet, a.db, va.New(quiet, port(c.plain), port(c.secure), false, dns.Addr, a.db),
+	server := wfe.New(quiet, p.db, va.New(quiet, port(c.plain), port(c.secure), false, dns.Addr, p.db),
 		issuing, []string{"ca.test"}, false, false, 0, 0)
 	handler := server.Handler()
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		a.note(r)
-		if front := a.front.Load(); front == nil || !(*front)(w, r) {
+		p.note(r)
+		if front := p.front.Load(); front == nil || !(*front)(w, r) {
 			handler.ServeHTTP(w, r)
 		}
 	}))
 	s.Config.ErrorLog = quiet
 	s.StartTLS()
 	c.t.Cleanup(s.Close)
-	a.url, a.directory = s.URL, s.URL+wfe.DirectoryPath
-	a.roots.AddCert(s.Certificate())
-	return a
+	p.url, p.directory = s.URL, s.URL+wfe.DirectoryPath
+	p.roots.AddCert(s.Certificate())
+	return p
 }
 
-func (a *pebble) note(r *http.Request) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.paths = append(a.paths, r.URL.Path)
+func (p *pebble) note(r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.paths = append(p.paths, r.URL.Path)
 	if r.URL.Path != orderPath {
 		return
 	}
@@ -230,20 +230,20 @@ func (a *pebble) note(r *http.Request) {
 	_ = json.Unmarshal(body, &signed) // Pebble refuses a malformed one
 	payload, _ := base64.RawURLEncoding.DecodeString(signed.Payload)
 	_ = json.Unmarshal(payload, &order)
-	a.replaces = append(a.replaces, order.Replaces)
+	p.replaces = append(p.replaces, order.Replaces)
 }
 
-func (a *pebble) lastReplaces() string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.replaces[len(a.replaces)-1]
+func (p *pebble) lastReplaces() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.replaces[len(p.replaces)-1]
 }
 
 // count returns the number of requests with a part in their path.
-func (a *pebble) count(part string) (n int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, path := range a.paths {
+func (p *pebble) count(part string) (n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, path := range p.paths {
 		if strings.Contains(path, part) {
 			n++
 		}
@@ -251,20 +251,20 @@ func (a *pebble) count(part string) (n int) {
 	return n
 }
 
-func (a *pebble) expect(t *testing.T, part string, want int, when string) {
+func (p *pebble) expect(t *testing.T, part string, want int, when string) {
 	t.Helper()
-	if got := a.count(part); got != want {
+	if got := p.count(part); got != want {
 		t.Fatalf("%s: %d requests for %s, want %d", when, got, part, want)
 	}
 }
 
 // refuseOnce answers the next request for a path as Let's Encrypt does at a limit.
-func (a *pebble) refuseOnce(part string, status int, retryAfter, detail string) {
-	a.front.Store(new(func(w http.ResponseWriter, r *http.Request) bool {
+func (p *pebble) refuseOnce(part string, status int, retryAfter, detail string) {
+	p.front.Store(new(func(w http.ResponseWriter, r *http.Request) bool {
 		if !strings.Contains(r.URL.Path, part) {
 			return false
 		}
-		a.front.Store(nil)
+		p.front.Store(nil)
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.Header().Set("Retry-After", retryAfter)
 		w.WriteHeader(status)
@@ -273,6 +273,6 @@ func (a *pebble) refuseOnce(part string, status int, retryAfter, detail string) 
 	}))
 }
 
-func (a *pebble) hasIssued(leaf *x509.Certificate) bool {
-	return a.db.GetCertificateBySerial(leaf.SerialNumber) != nil
+func (p *pebble) hasIssued(leaf *x509.Certificate) bool {
+	return p.db.GetCertificateBySerial(leaf.SerialNumber) != nil
 }

@@ -107,9 +107,9 @@ func TestRecordsOfEarlierReleases(t *testing.T) {
 }
 
 // setRenewalWindow makes the authority suggest a window for the current certificate.
-func (c *cluster) setRenewalWindow(a *pebble, from, to time.Duration) {
+func (c *cluster) setRenewalWindow(p *pebble, from, to time.Duration) {
 	at := func(d time.Duration) string { return c.now().Add(d).Format(time.RFC3339) }
-	if err := a.db.SetARIResponse(c.leaf().SerialNumber,
+	if err := p.db.SetARIResponse(c.leaf().SerialNumber,
 		fmt.Sprintf(`{"suggestedWindow": {"start": %q, "end": %q}}`, at(from), at(to))); err != nil {
 		c.t.Fatal(err)
 	}

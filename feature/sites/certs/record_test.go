@@ -10,7 +10,7 @@ import (
 func TestClockThatWasAhead(t *testing.T) {
 	const year = 365 * day
 	for name, test := range map[string]func(*cluster, *pebble){
-		"during an order": func(c *cluster, a *pebble) {
+		"during an order": func(c *cluster, p *pebble) {
 			c.after(0)
 			c.after(year)
 			c.after(-year)

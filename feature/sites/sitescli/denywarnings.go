@@ -28,31 +28,31 @@ type resolvedRule struct {
 // resolveRule resolves the path of a canonical rule. It resolves one component at a time, because
 // the lookup of a whole path can mistake a missing block for a missing folder entry.
 func resolveRule(ctx context.Context, s *cli.Session, rule string) resolvedRule {
-	t := resolvedRule{paths: []string{rule}}
+	rr := resolvedRule{paths: []string{rule}}
 	at, steps := splitRule(rule)
 	if key, isName := strings.CutPrefix(at, "/ipns/"); isName {
 		n, err := s.API.Name(ctx, key)
 		if err != nil {
-			return t
+			return rr
 		}
 		var first []string
 		at, first = splitRule(n.Current().Target())
 		steps = append(first, steps...)
 	}
 	if !strings.HasPrefix(at, "/ipfs/") {
-		return t
+		return rr
 	}
 	for i, step := range append(slices.Clip(steps), "index.html") {
-		t.paths = append(t.paths, strings.Join(append([]string{at}, steps[i:]...), "/"))
+		rr.paths = append(rr.paths, strings.Join(append([]string{at}, steps[i:]...), "/"))
 		var err error
 		if at, err = s.API.ResolveOffline(ctx, at+"/"+step); err != nil {
 			// Foreign text of kubo: its RPC API has no error code for a missing link.
-			t.missing = i < len(steps) && strings.Contains(err.Error(), "no link named")
-			return t
+			rr.missing = i < len(steps) && strings.Contains(err.Error(), "no link named")
+			return rr
 		}
 	}
-	t.paths = append(t.paths, at)
-	return t
+	rr.paths = append(rr.paths, at)
+	return rr
 }
 
 // splitRule returns the root of a path, such as /ipfs/CID, and the names below it.
@@ -62,11 +62,11 @@ func splitRule(rule string) (root string, below []string) {
 	return strings.Join(parts[:end], "/"), parts[end:]
 }
 
-// isDeniedBy reports whether a rule covers any of the equivalent paths in t.paths. A rule that has
+// isDeniedBy reports whether a rule covers any of the equivalent paths in rr.paths. A rule that has
 // only the hash of a path never matches.
-func (t resolvedRule) isDeniedBy(r api.DenyRule) bool {
+func (rr resolvedRule) isDeniedBy(r api.DenyRule) bool {
 	rule := withoutCodec(r.Rule)
-	return slices.ContainsFunc(t.paths, func(form string) bool {
+	return slices.ContainsFunc(rr.paths, func(form string) bool {
 		return strings.HasPrefix(withoutCodec(form)+"/", rule+"/")
 	})
 }

@@ -41,27 +41,27 @@ func newMessageCache(store blockstore.Blockstore) *messageCache {
 
 // appendPiece appends up to largeFrame bytes of the encoded message to buffer. The caller must
 // remove the message in the end.
-func (c *messageCache) appendPiece(ctx context.Context, buffer []byte, m *outgoing,
+func (c *messageCache) appendPiece(ctx context.Context, buffer []byte, o *outgoing,
 	offset int) ([]byte, error) {
-	encoded := c.get(m)
+	encoded := c.get(o)
 	if encoded == nil {
 		err := syncs.Send(ctx, c.encoders, struct{}{})
 		if err != nil {
 			return nil, err
 		}
 		defer func() { <-c.encoders }()
-		if encoded, err = m.encode(ctx, c.store); err != nil {
+		if encoded, err = o.encode(ctx, c.store); err != nil {
 			return nil, err
 		}
-		c.put(m, encoded)
+		c.put(o, encoded)
 	}
 	return append(buffer, encoded[offset:min(offset+largeFrame, len(encoded))]...), nil
 }
 
-func (c *messageCache) get(m *outgoing) []byte {
+func (c *messageCache) get(o *outgoing) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	entry := c.entries[m]
+	entry := c.entries[o]
 	if entry == nil {
 		return nil
 	}
@@ -69,20 +69,20 @@ func (c *messageCache) get(m *outgoing) []byte {
 	return entry.Value.(cachedMessage).encoded
 }
 
-func (c *messageCache) put(m *outgoing, encoded []byte) {
+func (c *messageCache) put(o *outgoing, encoded []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries[m] = c.recent.PushFront(cachedMessage{m, encoded})
+	c.entries[o] = c.recent.PushFront(cachedMessage{o, encoded})
 	c.free -= len(encoded)
 	for c.free < 0 {
 		c.evict(c.recent.Back())
 	}
 }
 
-func (c *messageCache) remove(m *outgoing) {
+func (c *messageCache) remove(o *outgoing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if entry := c.entries[m]; entry != nil {
+	if entry := c.entries[o]; entry != nil {
 		c.evict(entry)
 	}
 }

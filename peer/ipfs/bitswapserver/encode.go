@@ -24,14 +24,14 @@ type outgoing struct {
 }
 
 // encode returns the same bytes at each call, or an error. Boxo's encoder has no fixed order.
-func (m *outgoing) encode(ctx context.Context, store blockstore.Blockstore) ([]byte, error) {
-	data, err := m.readBlocks(ctx, store)
+func (o *outgoing) encode(ctx context.Context, store blockstore.Blockstore) ([]byte, error) {
+	data, err := o.readBlocks(ctx, store)
 	if err != nil {
 		return nil, err
 	}
-	onlyData := m.protocol == bsnet.ProtocolBitswapOneZero || m.protocol == bsnet.ProtocolBitswapNoVers
+	onlyData := o.protocol == bsnet.ProtocolBitswapOneZero || o.protocol == bsnet.ProtocolBitswapNoVers
 	wire := &pb.Message{Wantlist: &pb.Message_Wantlist{}}
-	for i, r := range m.replies {
+	for i, r := range o.replies {
 		switch {
 		case r.kind == wholeBlock && onlyData:
 			wire.Blocks = append(wire.Blocks, data[i])
@@ -51,17 +51,17 @@ func (m *outgoing) encode(ctx context.Context, store blockstore.Blockstore) ([]b
 	if err != nil {
 		return nil, fmt.Errorf("encode a Bitswap message: %w", err)
 	}
-	m.size = len(encoded)
+	o.size = len(encoded)
 	return encoded, nil
 }
 
 // readBlocks returns the data for each reply. Before the first encoding, it changes the reply for a
 // removed or damaged block to dontHave.
-func (m *outgoing) readBlocks(ctx context.Context, store blockstore.Blockstore) ([][]byte, error) {
-	data := make([][]byte, len(m.replies))
+func (o *outgoing) readBlocks(ctx context.Context, store blockstore.Blockstore) ([][]byte, error) {
+	data := make([][]byte, len(o.replies))
 	var reads errgroup.Group
 	reads.SetLimit(maxReads)
-	for i, r := range m.replies {
+	for i, r := range o.replies {
 		if r.kind != wholeBlock {
 			continue
 		}
@@ -70,8 +70,8 @@ func (m *outgoing) readBlocks(ctx context.Context, store blockstore.Blockstore) 
 			switch {
 			case err == nil:
 				data[i] = block.RawData()
-			case m.size == 0:
-				m.replies[i] = reply{cid: r.cid, kind: dontHave}
+			case o.size == 0:
+				o.replies[i] = reply{cid: r.cid, kind: dontHave}
 			default:
 				return fmt.Errorf("read block %s again: %w", r.cid, err)
 			}

@@ -69,11 +69,11 @@ func (s *sender) closeStream() {
 }
 
 func (s *sender) write(ctx context.Context, batch []reply) error {
-	m := &outgoing{replies: batch, protocol: s.stream.Protocol()}
-	defer s.messages.remove(m)
-	for offset := 0; offset == 0 || offset < m.size; offset += len(s.piece) {
+	o := &outgoing{replies: batch, protocol: s.stream.Protocol()}
+	defer s.messages.remove(o)
+	for offset := 0; offset == 0 || offset < o.size; offset += len(s.piece) {
 		var err error
-		if s.piece, err = s.messages.appendPiece(ctx, s.piece[:0], m, offset); err != nil {
+		if s.piece, err = s.messages.appendPiece(ctx, s.piece[:0], o, offset); err != nil {
 			return err
 		}
 		_ = s.stream.SetWriteDeadline(time.Now().Add(stallTimeout)) // a broken stream fails below

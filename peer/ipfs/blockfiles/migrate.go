@@ -46,31 +46,31 @@ func Migrate(repo string, to *packs.Store, logger *slog.Logger) (*Migration, err
 		return nil, fmt.Errorf("open blocks of an earlier format: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Migration{from: from, to: to, log: logger, stop: stop}
-	s.running.Go(func() {
-		if err := s.migrate(ctx); err != nil && ctx.Err() == nil {
-			s.log.Error("blocks of an earlier format stay where they are until the next start", "error", err)
+	m := &Migration{from: from, to: to, log: logger, stop: stop}
+	m.running.Go(func() {
+		if err := m.migrate(ctx); err != nil && ctx.Err() == nil {
+			m.log.Error("blocks of an earlier format stay where they are until the next start", "error", err)
 		}
 	})
-	return s, nil
+	return m, nil
 }
 
 // Close stops the migration. It resumes at the next start.
-func (s *Migration) Close() error {
-	if s == nil {
+func (m *Migration) Close() error {
+	if m == nil {
 		return nil
 	}
-	s.stop()
-	s.running.Wait()
-	return s.from.Close()
+	m.stop()
+	m.running.Wait()
+	return m.from.Close()
 }
 
 // Active reports whether blocks are left.
-func (s *Migration) Active() bool { return s != nil && !s.empty.Load() }
+func (m *Migration) Active() bool { return m != nil && !m.empty.Load() }
 
 // Get returns a block after checking its hash, because the earlier formats have no checksums.
-func (s *Migration) Get(hash multihash.Multihash) ([]byte, error) {
-	data, err := s.from.Get(context.Background(), dshelp.MultihashToDsKey(hash))
+func (m *Migration) Get(hash multihash.Multihash) ([]byte, error) {
+	data, err := m.from.Get(context.Background(), dshelp.MultihashToDsKey(hash))
 	if err != nil {
 		return nil, err
 	}
@@ -78,39 +78,39 @@ func (s *Migration) Get(hash multihash.Multihash) ([]byte, error) {
 }
 
 // Size returns the size of a block.
-func (s *Migration) Size(hash multihash.Multihash) (int, error) {
-	return s.from.GetSize(context.Background(), dshelp.MultihashToDsKey(hash))
+func (m *Migration) Size(hash multihash.Multihash) (int, error) {
+	return m.from.GetSize(context.Background(), dshelp.MultihashToDsKey(hash))
 }
 
 // Remove deletes a block here and in the packs.
-func (s *Migration) Remove(hash multihash.Multihash, packed func(multihash.Multihash) error) error {
-	if !s.Active() {
+func (m *Migration) Remove(hash multihash.Multihash, packed func(multihash.Multihash) error) error {
+	if !m.Active() {
 		return packed(hash)
 	}
-	s.blockMu.Lock()
-	defer s.blockMu.Unlock()
-	err := s.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash))
-	return errors.Join(s.unlessFinished(err), packed(hash))
+	m.blockMu.Lock()
+	defer m.blockMu.Unlock()
+	err := m.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash))
+	return errors.Join(m.unlessFinished(err), packed(hash))
 }
 
 // Each calls f for the blocks that are not migrated yet, with their sizes.
-func (s *Migration) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
-	return s.unlessFinished(s.from.Each(ctx, f))
+func (m *Migration) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
+	return m.unlessFinished(m.from.Each(ctx, f))
 }
 
 // Usage returns the disk usage in bytes.
-func (s *Migration) Usage(ctx context.Context) (uint64, error) {
-	if !s.Active() {
+func (m *Migration) Usage(ctx context.Context) (uint64, error) {
+	if !m.Active() {
 		return 0, nil
 	}
-	usage, err := s.from.DiskUsage(ctx)
-	return usage, s.unlessFinished(err)
+	usage, err := m.from.DiskUsage(ctx)
+	return usage, m.unlessFinished(err)
 }
 
 // unlessFinished returns an error of the earlier store, or nil if the migration has emptied and
 // closed that store meanwhile.
-func (s *Migration) unlessFinished(err error) error {
-	if errors.Is(err, errClosed) && !s.Active() {
+func (m *Migration) unlessFinished(err error) error {
+	if errors.Is(err, errClosed) && !m.Active() {
 		return nil
 	}
 	return err
@@ -118,12 +118,12 @@ func (s *Migration) unlessFinished(err error) error {
 
 // migrate stores all blocks in packs, after checking their hashes, and then removes the earlier
 // files.
-func (s *Migration) migrate(ctx context.Context) error {
-	s.log.Info("moving blocks of an earlier format into packs")
+func (m *Migration) migrate(ctx context.Context) error {
+	m.log.Info("moving blocks of an earlier format into packs")
 	pace := rate.NewLimiter(bytesPerSecond, bytesPerSecond)
 	total := 0
 	for {
-		migrated, err := s.pass(ctx, pace)
+		migrated, err := m.pass(ctx, pace)
 		if err != nil {
 			return err
 		}
@@ -132,40 +132,40 @@ func (s *Migration) migrate(ctx context.Context) error {
 		}
 		total += migrated
 	}
-	s.empty.Store(true)
-	s.log.Info("all blocks are in packs", "moved", total)
-	return s.from.Remove()
+	m.empty.Store(true)
+	m.log.Info("all blocks are in packs", "moved", total)
+	return m.from.Remove()
 }
 
 // pass migrates the blocks of one listing and returns their number.
-func (s *Migration) pass(ctx context.Context, pace *rate.Limiter) (migrated int, err error) {
+func (m *Migration) pass(ctx context.Context, pace *rate.Limiter) (migrated int, err error) {
 	var some []datastore.Key
-	err = s.from.Each(ctx, func(key datastore.Key, _ int) error {
+	err = m.from.Each(ctx, func(key datastore.Key, _ int) error {
 		migrated++
 		some = append(some, key)
 		if len(some) < 256 {
 			return nil
 		}
-		err := s.migrateSome(ctx, pace, some)
+		err := m.migrateSome(ctx, pace, some)
 		some = nil
 		return err
 	})
-	return migrated, errors.Join(err, s.migrateSome(ctx, pace, some))
+	return migrated, errors.Join(err, m.migrateSome(ctx, pace, some))
 }
 
 // migrateSome removes blocks only after they are synced to a pack.
-func (s *Migration) migrateSome(ctx context.Context, pace *rate.Limiter,
+func (m *Migration) migrateSome(ctx context.Context, pace *rate.Limiter,
 	some []datastore.Key) error {
 	for _, key := range some {
-		if err := s.migrateOne(ctx, pace, key); err != nil {
+		if err := m.migrateOne(ctx, pace, key); err != nil {
 			return fmt.Errorf("migrate block %s: %w", key, err)
 		}
 	}
-	if err := s.to.Sync(); err != nil {
+	if err := m.to.Sync(); err != nil {
 		return err
 	}
 	for _, key := range some {
-		if err := s.from.Delete(ctx, key); err != nil {
+		if err := m.from.Delete(ctx, key); err != nil {
 			return err
 		}
 	}
@@ -174,12 +174,12 @@ func (s *Migration) migrateSome(ctx context.Context, pace *rate.Limiter,
 
 // migrateOne stores a block in a pack, unless it was deleted meanwhile. A damaged one is recorded
 // as missing.
-func (s *Migration) migrateOne(ctx context.Context, pace *rate.Limiter, key datastore.Key) error {
+func (m *Migration) migrateOne(ctx context.Context, pace *rate.Limiter, key datastore.Key) error {
 	hash, err := dshelp.DsKeyToMultihash(key)
 	if err != nil {
 		return err
 	}
-	size, err := s.copyOne(hash)
+	size, err := m.copyOne(hash)
 	if err != nil {
 		return err
 	}
@@ -187,21 +187,21 @@ func (s *Migration) migrateOne(ctx context.Context, pace *rate.Limiter, key data
 }
 
 // copyOne copies a block into a pack and returns its size.
-func (s *Migration) copyOne(hash multihash.Multihash) (size int, err error) {
-	s.blockMu.Lock()
-	defer s.blockMu.Unlock()
-	if _, err := s.Size(hash); errors.Is(err, datastore.ErrNotFound) {
+func (m *Migration) copyOne(hash multihash.Multihash) (size int, err error) {
+	m.blockMu.Lock()
+	defer m.blockMu.Unlock()
+	if _, err := m.Size(hash); errors.Is(err, datastore.ErrNotFound) {
 		return 0, nil
 	}
-	data, err := s.Get(hash)
+	data, err := m.Get(hash)
 	if errors.Is(err, datastore.ErrNotFound) {
-		s.log.Warn("a block of an earlier format is damaged", "block", hash.B58String())
-		return 0, s.to.MarkMissing(cid.Raw, hash)
+		m.log.Warn("a block of an earlier format is damaged", "block", hash.B58String())
+		return 0, m.to.MarkMissing(cid.Raw, hash)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return len(data), s.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
+	return len(data), m.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
 }
 
 // Check returns datastore.ErrNotFound if data does not match the hash.

@@ -17,8 +17,8 @@ func TestCallsWhileTheMigrationEnds(t *testing.T) {
 	hash, err := multihash.Sum(nil, multihash.SHA2_256, -1)
 	testkit.Must(t, err)
 	for name, call := range map[string]func(*Migration) error{
-		"remove": func(s *Migration) error {
-			return s.Remove(hash, func(multihash.Multihash) error { return nil })
+		"remove": func(m *Migration) error {
+			return m.Remove(hash, func(multihash.Multihash) error { return nil })
 		},
 		"list": func(s *Migration) error {
 			return s.Each(t.Context(), func(datastore.Key, int) error { return nil })

@@ -23,46 +23,46 @@ type SpaceWaiters struct {
 }
 
 // Any reports whether a writer is waiting.
-func (r *SpaceWaiters) Any() bool { return r.waiting.Load() > 0 }
+func (w *SpaceWaiters) Any() bool { return w.waiting.Load() > 0 }
 
 // Open lets writers wait from now on. wanted has a token whenever one does.
-func (r *SpaceWaiters) Open() (wanted <-chan struct{}) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.wanted = make(chan struct{}, 1)
-	r.done = make(chan struct{})
-	return r.wanted
+func (w *SpaceWaiters) Open() (wanted <-chan struct{}) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.wanted = make(chan struct{}, 1)
+	w.done = make(chan struct{})
+	return w.wanted
 }
 
 // WakeAfter calls f, and then wakes the writers that were already waiting when it started.
-func (r *SpaceWaiters) WakeAfter(f func() error) error {
-	r.mu.Lock()
-	done := r.done
-	r.done = make(chan struct{})
-	r.mu.Unlock()
+func (w *SpaceWaiters) WakeAfter(f func() error) error {
+	w.mu.Lock()
+	done := w.done
+	w.done = make(chan struct{})
+	w.mu.Unlock()
 	defer close(done)
 	return f()
 }
 
 // Close wakes all writers. Later ones do not wait.
-func (r *SpaceWaiters) Close() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	close(r.done)
-	r.done = nil
+func (w *SpaceWaiters) Close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	close(w.done)
+	w.done = nil
 }
 
 // await waits for the end of a run that began after the call. It reports whether there was one.
-func (r *SpaceWaiters) await(ctx context.Context) bool {
-	r.mu.Lock()
-	wanted := r.wanted
-	done := r.done
-	r.mu.Unlock()
+func (w *SpaceWaiters) await(ctx context.Context) bool {
+	w.mu.Lock()
+	wanted := w.wanted
+	done := w.done
+	w.mu.Unlock()
 	if done == nil {
 		return false
 	}
-	r.waiting.Add(1)
-	defer r.waiting.Add(-1)
+	w.waiting.Add(1)
+	defer w.waiting.Add(-1)
 	syncs.Notify(wanted)
 	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()

@@ -52,49 +52,49 @@ func (e OrphanError) Error() string {
 }
 
 // Add notes a block of a file without a root.
-func (s *Orphans) Add(file string, c cid.Cid) {
+func (o *Orphans) Add(file string, c cid.Cid) {
 	if dags.IsInline(c) {
 		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.blocks == nil {
-		s.blocks = make(map[string]orphan)
-		s.visited = make(map[cid.Cid]bool)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.blocks == nil {
+		o.blocks = make(map[string]orphan)
+		o.visited = make(map[cid.Cid]bool)
 	}
-	s.blocks[string(c.Hash())] = orphan{c, file, len(s.blocks)}
+	o.blocks[string(c.Hash())] = orphan{c, file, len(o.blocks)}
 }
 
 // Forget forgets one block, because a direct pin keeps it.
-func (s *Orphans) Forget(c cid.Cid) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.blocks, string(c.Hash()))
+func (o *Orphans) Forget(c cid.Cid) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.blocks, string(c.Hash()))
 }
 
 // MarkReachable forgets the blocks at and below a root, and reports whether there were any. It
 // skips missing blocks. All calls together read each block at most once, and none when no orphan is
 // left.
-func (s *Orphans) MarkReachable(ctx context.Context, root cid.Cid, links Links) (bool, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	before := len(s.blocks)
-	wanted := func(c cid.Cid) bool { return len(s.blocks) > 0 && !s.visited[c] }
+func (o *Orphans) MarkReachable(ctx context.Context, root cid.Cid, links Links) (bool, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	before := len(o.blocks)
+	wanted := func(c cid.Cid) bool { return len(o.blocks) > 0 && !o.visited[c] }
 	err := dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
-		s.visited[c] = true
-		delete(s.blocks, string(c.Hash()))
+		o.visited[c] = true
+		delete(o.blocks, string(c.Hash()))
 		below, _ := links(ctx, c) // the blocks below an unreadable one stay orphans
 		return below, nil
 	})
-	return len(s.blocks) < before, err
+	return len(o.blocks) < before, err
 }
 
 // Remaining returns an error for each file that still has orphans, sorted by name.
-func (s *Orphans) Remaining(ctx context.Context, links Links) []OrphanError {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (o *Orphans) Remaining(ctx context.Context, links Links) []OrphanError {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	linked := make(map[string]bool)
-	for _, b := range s.blocks {
+	for _, b := range o.blocks {
 		below, _ := links(ctx, b.cid) // only for the hint at the root
 		for _, c := range below {
 			linked[string(c.Hash())] = true
@@ -102,7 +102,7 @@ func (s *Orphans) Remaining(ctx context.Context, links Links) []OrphanError {
 	}
 	files := make(map[string]OrphanError)
 	inOrder := func(a, b orphan) int { return cmp.Compare(a.order, b.order) }
-	for _, b := range slices.SortedFunc(maps.Values(s.blocks), inOrder) {
+	for _, b := range slices.SortedFunc(maps.Values(o.blocks), inOrder) {
 		e := files[b.file]
 		e.File = b.file
 		e.Blocks++

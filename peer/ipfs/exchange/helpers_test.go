@@ -29,11 +29,11 @@ type fakeBitswap struct {
 	asked []cid.Cid
 }
 
-func (w *fakeBitswap) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	w.mu.Lock()
-	w.asked = append(w.asked, c)
-	block := w.has[c]
-	w.mu.Unlock()
+func (f *fakeBitswap) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	f.mu.Lock()
+	f.asked = append(f.asked, c)
+	block := f.has[c]
+	f.mu.Unlock()
 	if block != nil {
 		return block, nil
 	}
@@ -41,14 +41,14 @@ func (w *fakeBitswap) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, er
 	return nil, ctx.Err()
 }
 
-func (w *fakeBitswap) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+func (f *fakeBitswap) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	out := make(chan blocks.Block, len(cids))
 	defer close(out)
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	for _, c := range cids {
-		w.asked = append(w.asked, c)
-		if block := w.has[c]; block != nil {
+		f.asked = append(f.asked, c)
+		if block := f.has[c]; block != nil {
 			out <- block
 		}
 	}
@@ -58,16 +58,16 @@ func (w *fakeBitswap) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blo
 func (*fakeBitswap) NotifyNewBlocks(context.Context, ...blocks.Block) error { return nil }
 func (*fakeBitswap) Close() error                                           { return nil }
 
-func (w *fakeBitswap) add(list ...blocks.Block) {
+func (f *fakeBitswap) add(list ...blocks.Block) {
 	for _, b := range list {
-		w.has[b.Cid()] = b
+		f.has[b.Cid()] = b
 	}
 }
 
-func (w *fakeBitswap) count() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.asked)
+func (f *fakeBitswap) count() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.asked)
 }
 
 // node is one exchange with its surroundings.

@@ -35,28 +35,28 @@ func newTimedNode(t *testing.T, list ...blocks.Block) (*node, *timedNetwork) {
 	return n, w
 }
 
-func (w *timedNetwork) NewSession(ctx context.Context) exchange.Fetcher {
-	w.sessions.Add(1)
-	context.AfterFunc(ctx, func() { w.sessions.Add(-1) })
-	return w
+func (n *timedNetwork) NewSession(ctx context.Context) exchange.Fetcher {
+	n.sessions.Add(1)
+	context.AfterFunc(ctx, func() { n.sessions.Add(-1) })
+	return n
 }
 
-func (w *timedNetwork) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	w.wants.Add(1)
-	defer w.wants.Add(-1)
-	block, _ := w.fakeBitswap.GetBlock(ctx, c)
-	if w.transfer(ctx); ctx.Err() != nil {
+func (n *timedNetwork) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	n.wants.Add(1)
+	defer n.wants.Add(-1)
+	block, _ := n.fakeBitswap.GetBlock(ctx, c)
+	if n.transfer(ctx); ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return block, nil
 }
 
-func (w *timedNetwork) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+func (n *timedNetwork) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	out := make(chan blocks.Block)
 	go func() {
 		defer close(out)
 		syncs.Parallel(cids, func(c cid.Cid) error {
-			block, err := w.GetBlock(ctx, c)
+			block, err := n.GetBlock(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -230,9 +230,9 @@ type peerlessNetwork struct {
 	revived chan struct{}
 }
 
-func (w peerlessNetwork) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
-	close(w.revived)
-	return w.has[c], nil
+func (n peerlessNetwork) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
+	close(n.revived)
+	return n.has[c], nil
 }
 
 // Blocks from a gateway do not hide that the session of bitswap has stalled.

@@ -108,13 +108,13 @@ func TestFasterSourceWins(t *testing.T) {
 }
 
 // asGateway serves the network's blocks.
-func (w *timedNetwork) asGateway(transfer func(context.Context) bool) http.HandlerFunc {
+func (n *timedNetwork) asGateway(transfer func(context.Context) bool) http.HandlerFunc {
 	return func(out http.ResponseWriter, r *http.Request) {
 		if !transfer(r.Context()) {
 			http.NotFound(out, r)
 			return
 		}
-		_, _ = out.Write(w.has[cid.MustParse(path.Base(r.URL.Path))].RawData())
+		_, _ = out.Write(n.has[cid.MustParse(path.Base(r.URL.Path))].RawData())
 	}
 }
 

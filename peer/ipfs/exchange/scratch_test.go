@@ -20,8 +20,8 @@ type notifiedExchange struct {
 	kept []blocks.Block
 }
 
-func (l *notifiedExchange) NotifyNewBlocks(_ context.Context, fresh ...blocks.Block) error {
-	l.kept = append(l.kept, fresh...)
+func (e *notifiedExchange) NotifyNewBlocks(_ context.Context, fresh ...blocks.Block) error {
+	e.kept = append(e.kept, fresh...)
 	return nil
 }
 

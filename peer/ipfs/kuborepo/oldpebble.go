@@ -45,8 +45,8 @@ type oldSharedLocks struct{ oldvfs.FS }
 func (oldSharedLocks) Lock(name string) (io.Closer, error) { return sharedLocks{}.Lock(name) }
 
 // view calls f with a value, which is valid only during the call.
-func (s oldPebble) view(key datastore.Key, f func([]byte)) error {
-	value, closer, err := s.db.Get(key.Bytes())
+func (p oldPebble) view(key datastore.Key, f func([]byte)) error {
+	value, closer, err := p.db.Get(key.Bytes())
 	if errors.Is(err, oldpebble.ErrNotFound) {
 		return datastore.ErrNotFound
 	}
@@ -58,31 +58,31 @@ func (s oldPebble) view(key datastore.Key, f func([]byte)) error {
 }
 
 // Get implements datastore.Read.
-func (s oldPebble) Get(_ context.Context, key datastore.Key) (value []byte, err error) {
-	err = s.view(key, func(v []byte) { value = bytes.Clone(v) })
+func (p oldPebble) Get(_ context.Context, key datastore.Key) (value []byte, err error) {
+	err = p.view(key, func(v []byte) { value = bytes.Clone(v) })
 	return value, err
 }
 
 // GetSize implements datastore.Read.
-func (s oldPebble) GetSize(_ context.Context, key datastore.Key) (int, error) {
+func (p oldPebble) GetSize(_ context.Context, key datastore.Key) (int, error) {
 	size := -1
-	err := s.view(key, func(v []byte) { size = len(v) })
+	err := p.view(key, func(v []byte) { size = len(v) })
 	return size, err
 }
 
 // Has implements datastore.Read.
-func (s oldPebble) Has(ctx context.Context, key datastore.Key) (bool, error) {
-	return datastore.GetBackedHas(ctx, s, key)
+func (p oldPebble) Has(ctx context.Context, key datastore.Key) (bool, error) {
+	return datastore.GetBackedHas(ctx, p, key)
 }
 
 // Query implements datastore.Read.
-func (s oldPebble) Query(_ context.Context, q query.Query) (query.Results, error) {
+func (p oldPebble) Query(_ context.Context, q query.Query) (query.Results, error) {
 	var bounds oldpebble.IterOptions
 	if prefix := datastore.NewKey(q.Prefix).String(); prefix != "/" {
 		bounds.LowerBound = []byte(prefix + "/")
 		bounds.UpperBound = []byte(prefix + "0") // the character after the slash
 	}
-	it, err := s.db.NewIter(&bounds)
+	it, err := p.db.NewIter(&bounds)
 	if err != nil {
 		return nil, err
 	}
@@ -104,4 +104,4 @@ func (s oldPebble) Query(_ context.Context, q query.Query) (query.Results, error
 }
 
 // Close implements io.Closer.
-func (s oldPebble) Close() error { return s.db.Close() }
+func (p oldPebble) Close() error { return p.db.Close() }

@@ -111,13 +111,13 @@ func openFlat(dir string) (*flat, error) {
 	return &flat{dir, id.Func()}, nil
 }
 
-func (s *flat) file(key datastore.Key) string {
+func (fl *flat) file(key datastore.Key) string {
 	name := key.String()[1:]
-	return filepath.Join(s.dir, s.shard(name), name+flatSuffix)
+	return filepath.Join(fl.dir, fl.shard(name), name+flatSuffix)
 }
 
-func (s *flat) each(f func(name string) error) error {
-	shards, err := os.ReadDir(s.dir)
+func (fl *flat) each(f func(name string) error) error {
+	shards, err := os.ReadDir(fl.dir)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (s *flat) each(f func(name string) error) error {
 		if shard.Type().IsRegular() || shard.Name()[0] == '.' || shard.Name() == "lost+found" {
 			continue
 		}
-		files, err := os.ReadDir(filepath.Join(s.dir, shard.Name()))
+		files, err := os.ReadDir(filepath.Join(fl.dir, shard.Name()))
 		if err != nil {
 			return err
 		}

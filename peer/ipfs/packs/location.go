@@ -48,49 +48,49 @@ var errMalformed = errors.New("malformed entry in the index of blocks")
 
 const flagCached, flagDamaged, flagLeaf = 1, 2, 4
 
-func (p location) encode() []byte {
+func (l location) encode() []byte {
 	b := make([]byte, 0, 24)
-	for _, v := range []uint32{p.pack, p.offset, p.length, p.sum, p.used} {
+	for _, v := range []uint32{l.pack, l.offset, l.length, l.sum, l.used} {
 		b = binary.BigEndian.AppendUint32(b, v)
 	}
 	flags := byte(0)
-	if p.class == Cached {
+	if l.class == Cached {
 		flags |= flagCached
 	}
-	if p.damaged {
+	if l.damaged {
 		flags |= flagDamaged
 	}
-	if p.leaf {
+	if l.leaf {
 		flags |= flagLeaf
 	}
-	return binary.AppendUvarint(append(b, flags), p.codec)
+	return binary.AppendUvarint(append(b, flags), l.codec)
 }
 
-func decodeLocation(b []byte) (p location, err error) {
+func decodeLocation(b []byte) (l location, err error) {
 	if len(b) < 22 {
-		return p, errMalformed
+		return l, errMalformed
 	}
-	for i, v := range []*uint32{&p.pack, &p.offset, &p.length, &p.sum, &p.used} {
+	for i, v := range []*uint32{&l.pack, &l.offset, &l.length, &l.sum, &l.used} {
 		*v = binary.BigEndian.Uint32(b[4*i:])
 	}
 	if b[20]&flagCached != 0 {
-		p.class = Cached
+		l.class = Cached
 	}
-	p.damaged = b[20]&flagDamaged != 0
-	p.leaf = b[20]&flagLeaf != 0
+	l.damaged = b[20]&flagDamaged != 0
+	l.leaf = b[20]&flagLeaf != 0
 	codec, n := binary.Uvarint(b[21:])
 	if n <= 0 {
-		return p, errMalformed
+		return l, errMalformed
 	}
-	p.codec = codec
-	return p, nil
+	l.codec = codec
+	return l, nil
 }
 
 // end returns the offset after the data.
-func (p location) end() int64 { return int64(p.offset) + int64(p.length) }
+func (l location) end() int64 { return int64(l.offset) + int64(l.length) }
 
 // sameCopy reports whether both locations are the same stored copy.
-func (p location) sameCopy(q location) bool { return p.pack == q.pack && p.offset == q.offset }
+func (l location) sameCopy(q location) bool { return l.pack == q.pack && l.offset == q.offset }
 
 // packedSize estimates the bytes that a block takes in its pack.
 func packedSize(hash multihash.Multihash, length uint32) int64 {
@@ -104,22 +104,22 @@ type packRecord struct {
 	synced int64 // the length known to have been synced
 }
 
-func (a packRecord) encode() []byte {
+func (r packRecord) encode() []byte {
 	b := make([]byte, 0, 24)
-	for _, v := range []int64{a.end, a.live, a.synced} {
+	for _, v := range []int64{r.end, r.live, r.synced} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}
 	return b
 }
 
-func decodePackRecord(b []byte) (a packRecord, err error) {
+func decodePackRecord(b []byte) (r packRecord, err error) {
 	if len(b) != 24 {
-		return a, errMalformed
+		return r, errMalformed
 	}
-	for i, v := range []*int64{&a.end, &a.live, &a.synced} {
+	for i, v := range []*int64{&r.end, &r.live, &r.synced} {
 		*v = int64(binary.BigEndian.Uint64(b[8*i:]))
 	}
-	return a, nil
+	return r, nil
 }
 
 func blockKey(hash multihash.Multihash) []byte { return append([]byte{keyBlock}, hash...) }

@@ -14,7 +14,7 @@ type betweenSteps struct {
 	do func()
 }
 
-func (c betweenSteps) Err() error { c.do(); return c.Context.Err() }
+func (s betweenSteps) Err() error { s.do(); return s.Context.Err() }
 
 // A rebuilt index has the removed blocks of a pack again. It must not keep them without the pack,
 // because a pin would then take them for stored.

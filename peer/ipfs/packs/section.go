@@ -32,15 +32,15 @@ func sectionHead(codec uint64, hash multihash.Multihash, length int) []byte {
 type zeroFillReader struct{ io.ReaderAt }
 
 // ReadAt implements io.ReaderAt.
-func (p zeroFillReader) ReadAt(b []byte, at int64) (n int, err error) {
-	n, err = p.ReaderAt.ReadAt(b, at)
+func (r zeroFillReader) ReadAt(b []byte, at int64) (n int, err error) {
+	n, err = r.ReaderAt.ReadAt(b, at)
 	if !errors.Is(err, syscall.EIO) {
 		return n, err
 	}
 	const page = 4096
 	for n = 0; n < len(b); {
 		part := b[n:min(len(b), n+page-int((at+int64(n))%page))]
-		read, err := p.ReaderAt.ReadAt(part, at+int64(n))
+		read, err := r.ReaderAt.ReadAt(part, at+int64(n))
 		if errors.Is(err, syscall.EIO) {
 			clear(part)
 			read = len(part)

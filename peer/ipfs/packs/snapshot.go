@@ -40,22 +40,22 @@ func (s *Store) SnapshotIndex(ctx context.Context) (c *IndexSnapshot, err error)
 	return c, err
 }
 
-func (c *IndexSnapshot) add(hash multihash.Multihash, leaf bool) {
-	if c.length%snapshotGroup == 0 {
-		c.groups = append(c.groups, new([snapshotGroup]uint64))
-		c.starts = append(c.starts, sortKey(hash))
+func (s *IndexSnapshot) add(hash multihash.Multihash, leaf bool) {
+	if s.length%snapshotGroup == 0 {
+		s.groups = append(s.groups, new([snapshotGroup]uint64))
+		s.starts = append(s.starts, sortKey(hash))
 	}
-	digest := c.digest(hash)
+	digest := s.digest(hash)
 	if leaf {
 		digest |= 1
 	}
-	c.groups[c.length/snapshotGroup][c.length%snapshotGroup] = digest
-	c.length++
+	s.groups[s.length/snapshotGroup][s.length%snapshotGroup] = digest
+	s.length++
 }
 
 // digest is even, and never 0 like the unused end of the last group.
-func (c *IndexSnapshot) digest(hash multihash.Multihash) uint64 {
-	return max(2, maphash.Bytes(c.seed, hash)&^1)
+func (s *IndexSnapshot) digest(hash multihash.Multihash) uint64 {
+	return max(2, maphash.Bytes(s.seed, hash)&^1)
 }
 
 // sortKey returns the first bytes of a hash, as a number that ascends with the index.
@@ -66,16 +66,16 @@ func sortKey(hash multihash.Multihash) uint64 {
 }
 
 // Len returns the number of blocks. They are numbered from 0.
-func (c *IndexSnapshot) Len() int { return c.length }
+func (s *IndexSnapshot) Len() int { return s.length }
 
 // Find returns the number of a block, or -1 if the index did not have it. leaf is true if the block
 // is known to have no links as dag-pb. The zero IndexSnapshot has no blocks.
-func (c *IndexSnapshot) Find(hash multihash.Multihash) (number int, leaf bool) {
+func (s *IndexSnapshot) Find(hash multihash.Multihash) (number int, leaf bool) {
 	key := sortKey(hash)
-	next, _ := slices.BinarySearch(c.starts, key)
-	for g := max(0, next-1); g < len(c.groups) && c.starts[g] <= key; g++ {
-		wanted := c.digest(hash)
-		for i, digest := range c.groups[g] {
+	next, _ := slices.BinarySearch(s.starts, key)
+	for g := max(0, next-1); g < len(s.groups) && s.starts[g] <= key; g++ {
+		wanted := s.digest(hash)
+		for i, digest := range s.groups[g] {
 			if digest&^1 == wanted {
 				return g*snapshotGroup + i, digest&1 != 0
 			}

@@ -56,8 +56,8 @@ func (s *Store) UnusedSince(hash multihash.Multihash, generation uint32) (bool, 
 	return err == nil && at.unusedSince(generation), err
 }
 
-func (at location) unusedSince(generation uint32) bool {
-	return at.class == Cached || at.used < generation
+func (l location) unusedSince(generation uint32) bool {
+	return l.class == Cached || l.used < generation
 }
 
 // SweptBlock is a block that Sweep has removed.

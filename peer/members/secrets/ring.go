@@ -92,32 +92,32 @@ type sealedRing struct {
 	Sealed [][]byte `json:"sealed"`
 }
 
-func (r ring) wrap() (w sealedRing, err error) {
+func (r ring) wrap() (sr sealedRing, err error) {
 	plain, err := json.Marshal(r)
 	if err != nil {
-		return w, fmt.Errorf("encode the data keys: %w", err)
+		return sr, fmt.Errorf("encode the data keys: %w", err)
 	}
 	for _, secret := range r.Secrets[:1+r.OldInUse] {
 		s, err := deriveSealer(secret, seal.DataKeys)
 		if err != nil {
-			return w, err
+			return sr, err
 		}
-		w.Sealed = append(w.Sealed, s.Seal(ringKey, plain))
+		sr.Sealed = append(sr.Sealed, s.Seal(ringKey, plain))
 	}
-	return w, nil
+	return sr, nil
 }
 
 // errOtherSecret reports a ring that none of this peer's secrets opens.
 var errOtherSecret = errors.New("the data keys of the cluster are sealed with another secret")
 
 // open returns the ring, if one of the secrets opens it.
-func (w sealedRing) open(secrets [][]byte) (r ring, err error) {
+func (sr sealedRing) open(secrets [][]byte) (r ring, err error) {
 	for _, secret := range secrets {
 		s, err := deriveSealer(secret, seal.DataKeys)
 		if err != nil {
 			return r, err
 		}
-		for _, sealed := range w.Sealed {
+		for _, sealed := range sr.Sealed {
 			if plain, err := s.Open(ringKey, sealed); err == nil {
 				err = json.Unmarshal(plain, &r)
 				return r, err

@@ -150,8 +150,8 @@ func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
 	return s.active.Load().open(key, sealed)
 }
 
-func (o *activeRing) open(key string, sealed []byte) (plain []byte, err error) {
-	for _, sealer := range o.sealers {
+func (r *activeRing) open(key string, sealed []byte) (plain []byte, err error) {
+	for _, sealer := range r.sealers {
 		plain, err = sealer.Open(key, sealed)
 		if err == nil {
 			return plain, nil

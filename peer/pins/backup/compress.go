@@ -44,21 +44,21 @@ func unpack(r io.Reader) io.Reader {
 
 // Read implements io.Reader. Errors of the file itself stay as they are, and all others match
 // ErrDamaged.
-func (u *decompressingReader) Read(p []byte) (n int, err error) {
-	if u.err != nil {
-		return 0, u.err
+func (r *decompressingReader) Read(p []byte) (n int, err error) {
+	if r.err != nil {
+		return 0, r.err
 	}
-	if u.text == nil {
-		u.text, err = decompressor(bufio.NewReaderSize(&u.file, 64<<10))
+	if r.text == nil {
+		r.text, err = decompressor(bufio.NewReaderSize(&r.file, 64<<10))
 	}
 	if err == nil {
-		n, err = u.text.Read(p)
+		n, err = r.text.Read(p)
 	}
 	switch {
 	case err == nil:
 		return n, nil
-	case u.file.err != nil:
-		err = u.file.err
+	case r.file.err != nil:
+		err = r.file.err
 	case errors.Is(err, io.EOF):
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		err = fmt.Errorf("%w: its compression needs more than %d MiB of memory; unpack it first",
@@ -66,7 +66,7 @@ func (u *decompressingReader) Read(p []byte) (n int, err error) {
 	default:
 		err = fmt.Errorf("%w: cannot decompress it: %w", ErrDamaged, err)
 	}
-	u.err = err
+	r.err = err
 	return n, err
 }
 
@@ -90,10 +90,10 @@ type errTrackingReader struct {
 	err error
 }
 
-func (w *errTrackingReader) Read(p []byte) (int, error) {
-	n, err := w.Reader.Read(p)
+func (r *errTrackingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		w.err = err
+		r.err = err
 	}
 	return n, err
 }

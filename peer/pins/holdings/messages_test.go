@@ -31,7 +31,7 @@ func FuzzRequests(f *testing.F) {
 		testkit.CheckCodecRoundTrip(t, "reply", raw, awaitReplyCodec())
 		testkit.CheckCodecRoundTrip(t, "survey", raw, queryCodec())
 		testkit.CheckRoundTrip(t, "record", raw, readReportRecord,
-			func(s reportRecord) []byte { return s.append(nil) })
+			func(r reportRecord) []byte { return r.append(nil) })
 		testkit.CheckRoundTrip(t, "self", raw, readSelf, func(self clusterapi.PinInfoShort) []byte {
 			text, err := appendSelf(nil, self)
 			if err != nil {

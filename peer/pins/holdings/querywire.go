@@ -89,20 +89,20 @@ func readSelf(r *bufio.Reader) (self clusterapi.PinInfoShort, err error) {
 	return self, f.Err()
 }
 
-func (s reportRecord) append(to []byte) []byte {
-	to = append(to, s.kind)
-	switch s.kind {
+func (r reportRecord) append(to []byte) []byte {
+	to = append(to, r.kind)
+	switch r.kind {
 	case recordDiffers:
-		to = streamrpc.AppendBytes(to, s.key)
-		for _, n := range []uint64{uint64(s.Status), uint64(s.TS.UnixNano()), uint64(s.AttemptCount),
-			uint64(s.fetched.Nodes), s.fetched.Bytes} {
+		to = streamrpc.AppendBytes(to, r.key)
+		for _, n := range []uint64{uint64(r.Status), uint64(r.TS.UnixNano()), uint64(r.AttemptCount),
+			uint64(r.fetched.Nodes), r.fetched.Bytes} {
 			to = binary.AppendUvarint(to, n)
 		}
-		return appendError(to, s.Error)
+		return appendError(to, r.Error)
 	case recordPassed:
-		return streamrpc.AppendBytes(to, s.key)
+		return streamrpc.AppendBytes(to, r.key)
 	case recordFailed:
-		return appendError(to, s.Error)
+		return appendError(to, r.Error)
 	}
 	return to
 }

@@ -49,8 +49,8 @@ type fixedReply struct {
 	reply reconcile.AwaitReply
 }
 
-func (a fixedReply) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
-	return a.reply, nil
+func (r fixedReply) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	return r.reply, nil
 }
 
 // A write is acknowledged with too few copies only if its pin is really gone.

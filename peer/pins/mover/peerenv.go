@@ -57,29 +57,29 @@ type PeerEnv struct {
 
 // NewPeerEnv returns the Env of a peer, and serves the requests of other members' movers.
 func NewPeerEnv(o PeerOptions) *PeerEnv {
-	w := &PeerEnv{o: o}
-	w.estimate = link.NewMethod(o.Link, "/node/pins/weights", measureTimeout,
-		w.sizeHandler(o.Node.EstimateSize))
-	w.size = link.NewMethod(o.Link, "/node/pins/sizes", measureTimeout,
-		w.sizeHandler(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
+	p := &PeerEnv{o: o}
+	p.estimate = link.NewMethod(o.Link, "/node/pins/weights", measureTimeout,
+		p.sizeHandler(o.Node.EstimateSize))
+	p.size = link.NewMethod(o.Link, "/node/pins/sizes", measureTimeout,
+		p.sizeHandler(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
 			return bytes, err
 		}))
-	w.missingBytes = link.NewMethod(o.Link, "/node/pins/lacks", measureTimeout, w.serveMissingBytes)
-	w.stuck = link.NewMethod(o.Link, "/node/pins/stuck", link.CallTimeout,
+	p.missingBytes = link.NewMethod(o.Link, "/node/pins/lacks", measureTimeout, p.serveMissingBytes)
+	p.stuck = link.NewMethod(o.Link, "/node/pins/stuck", link.CallTimeout,
 		func(context.Context, struct{}) ([]clusterapi.Cid, error) {
 			return o.Reconciler.StuckPins(maxStuck), nil
 		})
-	return w
+	return p
 }
 
 // sizeHandler returns a handler that measures the requested pins, if this peer holds them.
-func (w *PeerEnv) sizeHandler(measure func(context.Context,
+func (p *PeerEnv) sizeHandler(measure func(context.Context,
 	clusterapi.Pin) (uint64, error)) func(context.Context, []clusterapi.Cid) ([]uint64, error) {
 	return func(ctx context.Context, cids []clusterapi.Cid) ([]uint64, error) {
 		sizes := make([]uint64, len(cids))
 		for i, c := range cids {
-			status, err := w.o.Node.Status(ctx, c.Cid)
+			status, err := p.o.Node.Status(ctx, c.Cid)
 			if err != nil {
 				return nil, err
 			}
@@ -100,13 +100,13 @@ func (w *PeerEnv) sizeHandler(measure func(context.Context,
 }
 
 // serveMissingBytes measures groups of pins. It skips the pins that have been removed.
-func (w *PeerEnv) serveMissingBytes(ctx context.Context,
+func (p *PeerEnv) serveMissingBytes(ctx context.Context,
 	groups [][]clusterapi.Cid) ([]*uint64, error) {
 	replies := make([]*uint64, len(groups))
 	for i, cids := range groups {
 		var pins []clusterapi.Pin
 		for _, c := range cids {
-			e, err := w.o.Consensus.Local().Entry(ctx, c)
+			e, err := p.o.Consensus.Local().Entry(ctx, c)
 			if err != nil {
 				return nil, err
 			}
@@ -114,7 +114,7 @@ func (w *PeerEnv) serveMissingBytes(ctx context.Context,
 				pins = append(pins, e.Pin)
 			}
 		}
-		bytes, known, err := w.o.Maintainer.MissingBytes(ctx, pins)
+		bytes, known, err := p.o.Maintainer.MissingBytes(ctx, pins)
 		if err != nil {
 			return nil, err
 		}
@@ -126,21 +126,21 @@ func (w *PeerEnv) serveMissingBytes(ctx context.Context,
 }
 
 // Now implements Env.
-func (w *PeerEnv) Now() time.Time { return time.Now() }
+func (p *PeerEnv) Now() time.Time { return time.Now() }
 
 // State implements Env.
-func (w *PeerEnv) State(ctx context.Context) (ClusterState, error) {
+func (p *PeerEnv) State(ctx context.Context) (ClusterState, error) {
 	// Outside a cluster all holders would seem gone.
-	if _, err := w.o.Consensus.RaftConfig.Peers(ctx); err != nil {
+	if _, err := p.o.Consensus.RaftConfig.Peers(ctx); err != nil {
 		return ClusterState{}, err
 	}
-	if err := w.readPolicy(consensus.WithStale(ctx)); err != nil {
+	if err := p.readPolicy(consensus.WithStale(ctx)); err != nil {
 		return ClusterState{}, err
 	}
-	s := w.cached
-	s.LostAfter = w.o.LostAfter()
+	s := p.cached
+	s.LostAfter = p.o.LostAfter()
 	var err error
-	s.Cluster, err = w.o.Members.Cluster(ctx)
+	s.Cluster, err = p.o.Members.Cluster(ctx)
 	if err != nil {
 		return ClusterState{}, err
 	}
@@ -148,58 +148,58 @@ func (w *PeerEnv) State(ctx context.Context) (ClusterState, error) {
 }
 
 // readPolicy reads the policy if it has changed.
-func (w *PeerEnv) readPolicy(ctx context.Context) error {
+func (p *PeerEnv) readPolicy(ctx context.Context) error {
 	past, cancel := context.WithCancel(ctx)
 	cancel() // so that NextValues does not wait
-	revision, err := w.o.Consensus.NextValues(past, space.Policy, w.cached.Revision)
+	revision, err := p.o.Consensus.NextValues(past, space.Policy, p.cached.Revision)
 	unchanged := errors.Is(err, context.Canceled)
-	if unchanged && w.cached.Revision > 0 {
+	if unchanged && p.cached.Revision > 0 {
 		return nil
 	}
 	if err != nil && !unchanged {
 		return err
 	}
-	rules, err := w.o.Policy.All(ctx)
+	rules, err := p.o.Policy.All(ctx)
 	if err != nil {
 		return err
 	}
-	pace, err := w.o.Policy.Pace(ctx)
+	pace, err := p.o.Policy.Pace(ctx)
 	if err != nil {
 		return err
 	}
-	w.cached = ClusterState{Rules: rules, Pace: pace, Revision: revision}
+	p.cached = ClusterState{Rules: rules, Pace: pace, Revision: revision}
 	return nil
 }
 
 // Barrier implements Env.
-func (w *PeerEnv) Barrier(ctx context.Context) error { return w.o.Consensus.Barrier(ctx) }
+func (p *PeerEnv) Barrier(ctx context.Context) error { return p.o.Consensus.Barrier(ctx) }
 
 // Entries implements Env.
-func (w *PeerEnv) Entries(ctx context.Context, after clusterapi.Cid,
+func (p *PeerEnv) Entries(ctx context.Context, after clusterapi.Cid,
 	limit int) ([]pinset.Entry, error) {
-	return w.o.Consensus.Entries(ctx, after, limit)
+	return p.o.Consensus.Entries(ctx, after, limit)
 }
 
 // AllEverywhere implements Env.
-func (w *PeerEnv) AllEverywhere() bool {
-	return !slices.ContainsFunc(w.o.Consensus.Totals().Groups,
+func (p *PeerEnv) AllEverywhere() bool {
+	return !slices.ContainsFunc(p.o.Consensus.Totals().Groups,
 		func(g pinset.Group) bool { return !g.Template.IsPinEverywhere() })
 }
 
 // Commit implements Env.
-func (w *PeerEnv) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
+func (p *PeerEnv) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
 	ops := make([]pinset.Op, len(entries))
 	for i, e := range entries {
 		ops[i] = e.Op()
 	}
-	return w.o.Consensus.Commit(ctx, consensus.CommitOptions{Maintenance: true}, ops...)
+	return p.o.Consensus.Commit(ctx, consensus.CommitOptions{Maintenance: true}, ops...)
 }
 
 // CheckCopies implements Env.
-func (w *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []CopyReply {
+func (p *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []CopyReply {
 	began := time.Now()
 	replies := syncs.Parallel(requests, func(q CopyRequest) CopyReply {
-		reply, err := w.o.Holdings.Await(ctx, q.Member,
+		reply, err := p.o.Holdings.Await(ctx, q.Member,
 			reconcile.AwaitRequest{Cid: q.Cid, Index: q.Revision, Timeout: copyCheckTimeout})
 		switch {
 		case err != nil:
@@ -223,11 +223,11 @@ func (w *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []Cop
 }
 
 // PinSizes implements Env.
-func (w *PeerEnv) PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
+func (p *PeerEnv) PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
 	exact bool) ([]uint64, error) {
-	call := w.estimate
+	call := p.estimate
 	if exact {
-		call = w.size
+		call = p.size
 	}
 	sizes, err := call.Call(ctx, member, cids)
 	if err == nil && len(sizes) != len(cids) {
@@ -237,9 +237,9 @@ func (w *PeerEnv) PinSizes(ctx context.Context, member peer.ID, cids []clusterap
 }
 
 // MissingBytes implements Env.
-func (w *PeerEnv) MissingBytes(ctx context.Context, member peer.ID,
+func (p *PeerEnv) MissingBytes(ctx context.Context, member peer.ID,
 	groups [][]clusterapi.Cid) ([]*uint64, error) {
-	replies, err := w.missingBytes.Call(ctx, member, groups)
+	replies, err := p.missingBytes.Call(ctx, member, groups)
 	if err == nil && len(replies) != len(groups) {
 		err = fmt.Errorf("%s has sent %d sizes for %d groups of pins", member, len(replies), len(groups))
 	}
@@ -247,11 +247,11 @@ func (w *PeerEnv) MissingBytes(ctx context.Context, member peer.ID,
 }
 
 // StuckPins implements Env.
-func (w *PeerEnv) StuckPins(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
-	return w.stuck.Call(ctx, member, struct{}{})
+func (p *PeerEnv) StuckPins(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
+	return p.stuck.Call(ctx, member, struct{}{})
 }
 
 // ForgetDeparted implements Env.
-func (w *PeerEnv) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
-	return w.o.Members.ForgetDeparted(ctx, listed)
+func (p *PeerEnv) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
+	return p.o.Members.ForgetDeparted(ctx, listed)
 }

@@ -62,28 +62,28 @@ func summarizePlan(ctx context.Context, p *planner, s ClusterState,
 }
 
 // count adds a pin and its move.
-func (v *planSummary) count(stored pinset.Entry, mv move, s ClusterState) {
+func (p *planSummary) count(stored pinset.Entry, mv move, s ClusterState) {
 	if !mv.empty() {
-		v.pins++
-		v.bytes += mv.bytesToCopy()
-		if v.reason == placement.Nothing || mv.reason() < v.reason {
-			v.reason = mv.reason()
+		p.pins++
+		p.bytes += mv.bytesToCopy()
+		if p.reason == placement.Nothing || mv.reason() < p.reason {
+			p.reason = mv.reason()
 		}
 	}
 	if stored.Pin.Type == clusterapi.MetaType || mv.Pin.IsPinEverywhere() {
 		return
 	}
-	v.movable = true
-	v.families.add(stored)
+	p.movable = true
+	p.families.add(stored)
 	if mv.postponed {
-		v.waiting++
+		p.waiting++
 	}
 	after := placement.PinOf(mv.Entry)
 	after.Holders = mv.step.Apply(mv.Pin.Allocations)
 	for _, id := range mv.Pin.Allocations {
-		v.listed[id] += stored.Bytes + overhead
+		p.listed[id] += stored.Bytes + overhead
 		// A member has no copy to give away if the pin did not fit on it.
-		if drain := v.drains[id]; drain != nil && !slices.Contains(mv.failing, id) {
+		if drain := p.drains[id]; drain != nil && !slices.Contains(mv.failing, id) {
 			countDrain(drain, after, slices.Contains(after.Holders, id) && !mv.postponed, s)
 		}
 	}
@@ -94,13 +94,13 @@ func (v *planSummary) count(stored pinset.Entry, mv move, s ClusterState) {
 		}
 	}
 	if counting < after.Min && !mv.postponed {
-		v.unplaced++
+		p.unplaced++
 	}
 	if placement.PoorlySpread(after, s.Cluster) {
-		v.poorlySpread++
+		p.poorlySpread++
 	}
 	if slices.ContainsFunc(after.Chosen, func(id peer.ID) bool { return mv.Pin.IsRemotePin(id) }) {
-		v.offChosen++
+		p.offChosen++
 	}
 }
 
@@ -127,19 +127,19 @@ func countDrain(d *api.Drain, pin placement.Pin, stays bool, s ClusterState) {
 
 // sizesMatchUsage reports whether the listed bytes of the members are about their measured use.
 // They are more if pins share blocks.
-func (v planSummary) sizesMatchUsage(s ClusterState) bool {
+func (p planSummary) sizesMatchUsage(s ClusterState) bool {
 	return !slices.ContainsFunc(s.Members, func(m placement.Member) bool {
 		return m.Size > 0 && float64(
-			v.listed[m.ID]) > float64(m.Used)+placement.Tolerance/4*float64(m.Size)
+			p.listed[m.ID]) > float64(m.Used)+placement.Tolerance/4*float64(m.Size)
 	})
 }
 
 // blocked reports whether pins wait for space or for members.
-func (v planSummary) blocked() bool {
-	for _, d := range v.drains {
+func (p planSummary) blocked() bool {
+	for _, d := range p.drains {
 		if !d.Done {
 			return true
 		}
 	}
-	return v.pins > 0 || v.waiting > 0 || v.unplaced > 0 || v.poorlySpread > 0
+	return p.pins > 0 || p.waiting > 0 || p.unplaced > 0 || p.poorlySpread > 0
 }

@@ -11,26 +11,26 @@ import (
 // overlap counts the holders that share a member's zone, and its tags.
 type overlap struct{ zone, tags int }
 
-func overlapWith(m Member, holders []Member) (c overlap) {
+func overlapWith(m Member, holders []Member) (o overlap) {
 	for _, other := range holders {
 		if other.ID == m.ID {
 			continue
 		}
 		if other.Zone == m.Zone {
-			c.zone++
+			o.zone++
 		}
 		if other.Tags == m.Tags {
-			c.tags++
+			o.tags++
 		}
 	}
-	return c
+	return o
 }
 
-func (c overlap) compare(other overlap) int {
-	return cmp.Or(cmp.Compare(c.zone, other.zone), cmp.Compare(c.tags, other.tags))
+func (o overlap) compare(other overlap) int {
+	return cmp.Or(cmp.Compare(o.zone, other.zone), cmp.Compare(o.tags, other.tags))
 }
 
-func (c overlap) less(other overlap) bool { return c.compare(other) < 0 }
+func (o overlap) less(other overlap) bool { return o.compare(other) < 0 }
 
 // hasSpace selects the members that can take the pin now.
 func (d *draft) hasSpace(m Member) bool {

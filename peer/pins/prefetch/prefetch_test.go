@@ -27,7 +27,7 @@ import (
 // transport replies as f does.
 type transport func(*http.Request) (*http.Response, error)
 
-func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
 
 func respond(status int) *http.Response {
 	return &http.Response{StatusCode: status, Status: http.StatusText(status), Body: http.NoBody}

@@ -10,44 +10,44 @@ import (
 )
 
 // await awaits a pin. Without a given time-out only a hanging call times out.
-func (g *rig) await(pin clusterapi.Pin, index uint64, timeout ...time.Duration) AwaitReply {
-	g.t.Helper()
+func (r *rig) await(pin clusterapi.Pin, index uint64, timeout ...time.Duration) AwaitReply {
+	r.t.Helper()
 	req := AwaitRequest{Cid: pin.Cid, Index: index, Timeout: testTimeout}
 	if len(timeout) > 0 {
 		req.Timeout = timeout[0]
 	}
-	ctx, cancel := context.WithTimeout(g.t.Context(), testTimeout+5*time.Second)
+	ctx, cancel := context.WithTimeout(r.t.Context(), testTimeout+5*time.Second)
 	defer cancel()
-	reply, err := g.Await(ctx, req)
+	reply, err := r.Await(ctx, req)
 	if err != nil {
-		g.t.Fatalf("await: %v", err)
+		r.t.Fatalf("await: %v", err)
 	}
 	return reply
 }
 
 // startAwait awaits in the background.
-func (g *rig) startAwait(pin clusterapi.Pin, index uint64) <-chan AwaitReply {
+func (r *rig) startAwait(pin clusterapi.Pin, index uint64) <-chan AwaitReply {
 	reply := make(chan AwaitReply, 1)
 	go func() {
-		r, err := g.Await(context.Background(), AwaitRequest{Cid: pin.Cid, Index: index,
+		got, err := r.Await(context.Background(), AwaitRequest{Cid: pin.Cid, Index: index,
 			Timeout: testTimeout})
 		if err != nil {
-			g.t.Errorf("await: %v", err)
+			r.t.Errorf("await: %v", err)
 		}
-		reply <- r
+		reply <- got
 	}()
 	return reply
 }
 
 // pinWithoutLeaf pins a tree without one of its leaves, and returns when the other blocks are
 // fetched.
-func (g *rig) pinWithoutLeaf(tr tree) clusterapi.Pin {
-	g.t.Helper()
-	g.add(tr.root, tr.right)
+func (r *rig) pinWithoutLeaf(tr tree) clusterapi.Pin {
+	r.t.Helper()
+	r.add(tr.root, tr.right)
 	pin := tr.pin(clusterapi.PinModeRecursive)
-	g.feed.set(pin)
-	g.eventually("all but the leaf is fetched", func() bool {
-		return g.isSearched(tr.left.Cid()) && g.progress(pin.Cid.Cid).Blocks == 2
+	r.feed.set(pin)
+	r.eventually("all but the leaf is fetched", func() bool {
+		return r.isSearched(tr.left.Cid()) && r.progress(pin.Cid.Cid).Blocks == 2
 	})
 	return pin
 }

@@ -15,7 +15,7 @@ import (
 func TestStartFromCheckpoint(t *testing.T) {
 	for name, void := range map[string]func(*rig){
 		"valid":    nil,
-		"snapshot": func(g *rig) { g.feed.changes.All = true },
+		"snapshot": func(r *rig) { r.feed.changes.All = true },
 		"damage":   (*rig).Rescan,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -97,8 +97,8 @@ func TestCollectionFindsUnsettledPins(t *testing.T) {
 		notice   func(*rig, cid.Cid)
 		readsAll bool
 	}{
-		"in the feed": {notice: func(g *rig, c cid.Cid) {
-			g.feed.changes.CIDs = append(g.feed.changes.CIDs, clusterapi.NewCid(c))
+		"in the feed": {notice: func(r *rig, c cid.Cid) {
+			r.feed.changes.CIDs = append(r.feed.changes.CIDs, clusterapi.NewCid(c))
 		}},
 		"only in the queue": {notice: func(g *rig, c cid.Cid) { g.queue.add(c, changed) }},
 		"after a failure":   {notice: func(g *rig, c cid.Cid) { g.finishAttempt(c, io.EOF) }},

@@ -20,15 +20,15 @@ type failureLog struct {
 	others int // failures since the last warning
 }
 
-func (t *failureLog) add(now time.Time, c cid.Cid, attempt int, wait time.Duration, err error) {
-	t.log.Debug("pin or unpin failed; retrying", "cid", c, "attempt", attempt,
+func (l *failureLog) add(now time.Time, c cid.Cid, attempt int, wait time.Duration, err error) {
+	l.log.Debug("pin or unpin failed; retrying", "cid", c, "attempt", attempt,
 		"retry_in", wait, "error", err)
-	if now.Sub(t.last) < warnInterval {
-		t.others++
+	if now.Sub(l.last) < warnInterval {
+		l.others++
 		return
 	}
-	t.log.Warn("pin or unpin failed; retrying; see the status of the pins for details",
-		"cid", c, "attempt", attempt, "error", err, "other_failures", t.others)
-	t.last = now
-	t.others = 0
+	l.log.Warn("pin or unpin failed; retrying; see the status of the pins for details",
+		"cid", c, "attempt", attempt, "error", err, "other_failures", l.others)
+	l.last = now
+	l.others = 0
 }

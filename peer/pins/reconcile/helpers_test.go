@@ -229,14 +229,14 @@ func newRig(t testing.TB) *rig {
 	})
 	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
 	testkit.Must(t, err)
-	g := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t,
+	r := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t,
 		confirm: func(clusterapi.Pin) bool { return true }}
-	g.Reconciler = New(Options{
-		ID: self, Name: "one", Node: node, Pins: g.pins, Feed: g.feed, Workers: 2,
+	r.Reconciler = New(Options{
+		ID: self, Name: "one", Node: node, Pins: r.pins, Feed: r.feed, Workers: 2,
 		Logger:    slog.New(slog.DiscardHandler),
-		Confirmed: func(_ context.Context, pin clusterapi.Pin, _ uint64) bool { return g.confirm(pin) },
+		Confirmed: func(_ context.Context, pin clusterapi.Pin, _ uint64) bool { return r.confirm(pin) },
 	})
-	return g
+	return r
 }
 
 // startRig makes a reconciler that runs until the test ends.
@@ -248,48 +248,48 @@ func startRig(t testing.TB) *rig {
 	return g
 }
 
-func (g *rig) serve() {
+func (r *rig) serve() {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- g.Serve(ctx) }()
-	g.t.Cleanup(func() {
+	go func() { done <- r.Serve(ctx) }()
+	r.t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {
-			g.t.Errorf("serve: %v", err)
+			r.t.Errorf("serve: %v", err)
 		}
 	})
 }
 
 // eventually polls until ok holds.
-func (g *rig) eventually(what string, ok func() bool) {
-	g.t.Helper()
-	testkit.Eventually(g.t, testTimeout, what, ok)
+func (r *rig) eventually(what string, ok func() bool) {
+	r.t.Helper()
+	testkit.Eventually(r.t, testTimeout, what, ok)
 }
 
-func (g *rig) local(pin clusterapi.Pin) clusterapi.IPFSPinStatus {
-	g.t.Helper()
-	status, err := g.pins.Status(g.t.Context(), pin.Cid.Cid)
+func (r *rig) local(pin clusterapi.Pin) clusterapi.IPFSPinStatus {
+	r.t.Helper()
+	status, err := r.pins.Status(r.t.Context(), pin.Cid.Cid)
 	if err != nil {
-		g.t.Fatalf("look up local pin: %v", err)
+		r.t.Fatalf("look up local pin: %v", err)
 	}
 	return status
 }
 
-func (g *rig) awaitLocal(pin clusterapi.Pin, want clusterapi.IPFSPinStatus) {
-	g.t.Helper()
-	g.eventually(fmt.Sprintf("local pin of %s is %v", pin.Name, want),
-		func() bool { return g.local(pin) == want })
+func (r *rig) awaitLocal(pin clusterapi.Pin, want clusterapi.IPFSPinStatus) {
+	r.t.Helper()
+	r.eventually(fmt.Sprintf("local pin of %s is %v", pin.Name, want),
+		func() bool { return r.local(pin) == want })
 }
 
-func (g *rig) status(pin clusterapi.Pin) clusterapi.PinInfo {
-	return g.StatusLocal(g.t.Context(), pin.Cid)
+func (r *rig) status(pin clusterapi.Pin) clusterapi.PinInfo {
+	return r.StatusLocal(r.t.Context(), pin.Cid)
 }
 
 // pinLocally pins on the node without the reconciler.
-func (g *rig) pinLocally(pin clusterapi.Pin) {
-	g.t.Helper()
-	if err := g.pins.PinLocally(g.t.Context(), pin); err != nil {
-		g.t.Fatalf("pin locally: %v", err)
+func (r *rig) pinLocally(pin clusterapi.Pin) {
+	r.t.Helper()
+	if err := r.pins.PinLocally(r.t.Context(), pin); err != nil {
+		r.t.Fatalf("pin locally: %v", err)
 	}
 }
 
@@ -316,46 +316,46 @@ func (tr tree) pinOn(id peer.ID) clusterapi.Pin {
 	return pin
 }
 
-func (g *rig) add(nodes ...ipld.Node) {
-	g.t.Helper()
-	if err := g.node.DAG.AddMany(g.t.Context(), nodes); err != nil {
-		g.t.Fatalf("store blocks: %v", err)
+func (r *rig) add(nodes ...ipld.Node) {
+	r.t.Helper()
+	if err := r.node.DAG.AddMany(r.t.Context(), nodes); err != nil {
+		r.t.Fatalf("store blocks: %v", err)
 	}
 }
 
 // supply stores blocks that a fetch is waiting for. The exchange misses blocks that arrive before
 // the fetch has asked it, so supply waits for the request for the last block.
-func (g *rig) supply(nodes ...ipld.Node) {
-	g.t.Helper()
-	g.eventually("the exchange wants the block", func() bool {
-		return g.isSearched(nodes[len(nodes)-1].Cid())
+func (r *rig) supply(nodes ...ipld.Node) {
+	r.t.Helper()
+	r.eventually("the exchange wants the block", func() bool {
+		return r.isSearched(nodes[len(nodes)-1].Cid())
 	})
-	g.add(nodes...)
+	r.add(nodes...)
 }
 
-func (g *rig) isSearched(c cid.Cid) bool { return slices.Contains(g.node.Bitswap.GetWantlist(), c) }
+func (r *rig) isSearched(c cid.Cid) bool { return slices.Contains(r.node.Bitswap.GetWantlist(), c) }
 
 // addTree stores a tree on the node.
-func (g *rig) addTree(name string) tree {
-	g.t.Helper()
-	tr := makeTree(g.t, name)
-	g.add(tr.root, tr.left, tr.right)
+func (r *rig) addTree(name string) tree {
+	r.t.Helper()
+	tr := makeTree(r.t, name)
+	r.add(tr.root, tr.left, tr.right)
 	return tr
 }
 
 // damage replaces the content of a block. mend restores it.
-func (g *rig) damage(n ipld.Node) (mend func()) {
-	g.t.Helper()
+func (r *rig) damage(n ipld.Node) (mend func()) {
+	r.t.Helper()
 	write := func(data []byte) {
 		block, err := blocks.NewBlockWithCid(data, n.Cid())
 		if err == nil {
-			err = g.node.Blockstore.DeleteBlock(g.t.Context(), n.Cid())
+			err = r.node.Blockstore.DeleteBlock(r.t.Context(), n.Cid())
 		}
 		if err == nil {
-			err = g.node.Blockstore.Put(g.t.Context(), block)
+			err = r.node.Blockstore.Put(r.t.Context(), block)
 		}
 		if err != nil {
-			g.t.Fatalf("write block: %v", err)
+			r.t.Fatalf("write block: %v", err)
 		}
 	}
 	write([]byte("damaged"))

@@ -206,29 +206,29 @@ type accountPins struct {
 }
 
 // Len implements heap.Interface.
-func (h *accountPins) Len() int { return len(h.pins) }
+func (p *accountPins) Len() int { return len(p.pins) }
 
 // Less implements heap.Interface.
-func (h *accountPins) Less(i, j int) bool { return h.pins[i].created.After(h.pins[j].created) }
+func (p *accountPins) Less(i, j int) bool { return p.pins[i].created.After(p.pins[j].created) }
 
 // Swap implements heap.Interface.
-func (h *accountPins) Swap(i, j int) {
-	h.pins[i], h.pins[j] = h.pins[j], h.pins[i]
-	h.pins[i].index, h.pins[j].index = i, j
+func (p *accountPins) Swap(i, j int) {
+	p.pins[i], p.pins[j] = p.pins[j], p.pins[i]
+	p.pins[i].index, p.pins[j].index = i, j
 }
 
 // Push implements heap.Interface.
-func (h *accountPins) Push(added any) {
+func (p *accountPins) Push(added any) {
 	pin := added.(*waitingPin)
-	pin.index = len(h.pins)
-	h.pins = append(h.pins, pin)
+	pin.index = len(p.pins)
+	p.pins = append(p.pins, pin)
 }
 
 // Pop implements heap.Interface.
-func (h *accountPins) Pop() any {
-	last := len(h.pins) - 1
-	pin := h.pins[last]
-	h.pins[last] = nil
-	h.pins = h.pins[:last]
+func (p *accountPins) Pop() any {
+	last := len(p.pins) - 1
+	pin := p.pins[last]
+	p.pins[last] = nil
+	p.pins = p.pins[:last]
 	return pin
 }

@@ -29,60 +29,60 @@ func newOperationSet() operationSet {
 }
 
 // at returns the operation on c, or the zero operation.
-func (u *operationSet) at(c cid.Cid) operation { return u.operations[c] }
+func (s *operationSet) at(c cid.Cid) operation { return s.operations[c] }
 
 // set replaces the operation on c.
-func (u *operationSet) set(c cid.Cid, op operation) {
-	if old, known := u.operations[c]; known {
-		u.unindex(c, old)
+func (s *operationSet) set(c cid.Cid, op operation) {
+	if old, known := s.operations[c]; known {
+		s.unindex(c, old)
 		op.element = old.element
 	} else {
-		op.element = u.order.PushBack(time.Now())
+		op.element = s.order.PushBack(time.Now())
 	}
-	u.operations[c] = op
-	u.index(c, op)
+	s.operations[c] = op
+	s.index(c, op)
 }
 
-func (u *operationSet) remove(c cid.Cid) {
-	if old, known := u.operations[c]; known {
-		u.unindex(c, old)
-		u.order.Remove(old.element)
-		delete(u.operations, c)
+func (s *operationSet) remove(c cid.Cid) {
+	if old, known := s.operations[c]; known {
+		s.unindex(c, old)
+		s.order.Remove(old.element)
+		delete(s.operations, c)
 	}
 }
 
 // index adds an operation to the counts, and to the set of its kind.
-func (u *operationSet) index(c cid.Cid, op operation) {
-	u.count(op, 1)
+func (s *operationSet) index(c cid.Cid, op operation) {
+	s.count(op, 1)
 	if op.absence == nil {
-		u.available[c] = struct{}{}
+		s.available[c] = struct{}{}
 	} else {
-		u.unavailable.add(c, op)
+		s.unavailable.add(c, op)
 	}
 }
 
 // unindex undoes index.
-func (u *operationSet) unindex(c cid.Cid, op operation) {
-	u.count(op, -1)
+func (s *operationSet) unindex(c cid.Cid, op operation) {
+	s.count(op, -1)
 	if op.absence == nil {
-		delete(u.available, c)
+		delete(s.available, c)
 	} else {
-		u.unavailable.remove(c, op)
+		s.unavailable.remove(c, op)
 	}
 }
 
-func (u *operationSet) unavailableCount() int { return len(u.operations) - len(u.available) }
+func (s *operationSet) unavailableCount() int { return len(s.operations) - len(s.available) }
 
-func (u *operationSet) count(op operation, more int) {
-	u.byStatus[op.shownStatus()] += more
+func (s *operationSet) count(op operation, more int) {
+	s.byStatus[op.shownStatus()] += more
 	if op.full() {
-		u.full += more
+		s.full += more
 	}
 }
 
 // oldest returns the age of the oldest operation.
-func (u *operationSet) oldest() time.Duration {
-	if first := u.order.Front(); first != nil {
+func (s *operationSet) oldest() time.Duration {
+	if first := s.order.Front(); first != nil {
 		return time.Since(first.Value.(time.Time))
 	}
 	return 0

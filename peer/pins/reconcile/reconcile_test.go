@@ -35,10 +35,10 @@ func TestFollowsThePinset(t *testing.T) {
 	g.eventually("nothing is under way", func() bool { return g.pendingCount() == 0 })
 }
 
-func (g *rig) pendingCount() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return len(g.pending.operations)
+func (r *rig) pendingCount() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.pending.operations)
 }
 
 func TestFetchesFromTheNodesOfOthers(t *testing.T) {
@@ -189,14 +189,14 @@ func TestFailedPinIsRetried(t *testing.T) {
 }
 
 // failForLong plans the next attempt after the end of the test.
-func (g *rig) failForLong(pin clusterapi.Pin) {
-	g.t.Helper()
-	g.mu.Lock()
-	g.pending.set(pin.Cid.Cid, operation{attempts: 15})
-	g.mu.Unlock()
-	g.feed.set(pin)
-	g.eventually("the attempt fails", func() bool {
-		return g.status(pin).Status == clusterapi.TrackerStatusPinError
+func (r *rig) failForLong(pin clusterapi.Pin) {
+	r.t.Helper()
+	r.mu.Lock()
+	r.pending.set(pin.Cid.Cid, operation{attempts: 15})
+	r.mu.Unlock()
+	r.feed.set(pin)
+	r.eventually("the attempt fails", func() bool {
+		return r.status(pin).Status == clusterapi.TrackerStatusPinError
 	})
 }
 

@@ -29,19 +29,19 @@ func smallPins(n int) (pins []clusterapi.Pin, blocks []ipld.Node) {
 }
 
 // addMember connects the node of another member, which has some blocks.
-func (g *rig) addMember(blocks []ipld.Node) *core.IpfsNode {
-	member := ipfstest.New(g.t)
-	for node, to := range map[*core.IpfsNode]*core.IpfsNode{g.node: member, member: g.node} {
+func (r *rig) addMember(blocks []ipld.Node) *core.IpfsNode {
+	member := ipfstest.New(r.t)
+	for node, to := range map[*core.IpfsNode]*core.IpfsNode{r.node: member, member: r.node} {
 		members, err := ipfs.Members(node)
-		testkit.Must(g.t, err)
+		testkit.Must(r.t, err)
 		members.Admit(to.Identity, "")
 	}
-	err := member.DAG.AddMany(g.t.Context(), blocks)
+	err := member.DAG.AddMany(r.t.Context(), blocks)
 	if err == nil {
-		err = g.node.PeerHost.Connect(g.t.Context(),
+		err = r.node.PeerHost.Connect(r.t.Context(),
 			peer.AddrInfo{ID: member.Identity, Addrs: member.PeerHost.Addrs()})
 	}
-	testkit.Must(g.t, err)
+	testkit.Must(r.t, err)
 	return member
 }
 

@@ -13,13 +13,13 @@ import (
 )
 
 // survives collects garbage as a peer does, and reports whether a leaf of the tree is left.
-func (g *rig) survives(tr tree) bool {
-	g.t.Helper()
-	ctx := g.t.Context()
-	testkit.Must(g.t, g.DropUnwanted(ctx))
-	ipfstest.Collect(g.t, g.node, g.pins)
-	has, err := g.node.Blockstore.Has(ctx, tr.left.Cid())
-	testkit.Must(g.t, err)
+func (r *rig) survives(tr tree) bool {
+	r.t.Helper()
+	ctx := r.t.Context()
+	testkit.Must(r.t, r.DropUnwanted(ctx))
+	ipfstest.Collect(r.t, r.node, r.pins)
+	has, err := r.node.Blockstore.Has(ctx, tr.left.Cid())
+	testkit.Must(r.t, err)
 	return has
 }
 
@@ -51,11 +51,11 @@ func TestBlocksOfAnAwaitedPinStay(t *testing.T) {
 // However this peer learns that a pin is held elsewhere, its copy stays until that is confirmed.
 func TestCopyStaysUntilConfirmed(t *testing.T) {
 	for name, reassign := range map[string]func(*rig, tree){
-		"by a change": func(g *rig, tr tree) {
-			g.serve()
-			g.feed.set(tr.pinOn(self))
-			g.awaitLocal(tr.pinOn(self), clusterapi.IPFSPinStatusRecursive)
-			g.feed.set(tr.pinOn(other))
+		"by a change": func(r *rig, tr tree) {
+			r.serve()
+			r.feed.set(tr.pinOn(self))
+			r.awaitLocal(tr.pinOn(self), clusterapi.IPFSPinStatusRecursive)
+			r.feed.set(tr.pinOn(other))
 		},
 		"from every peer to one": func(g *rig, tr tree) {
 			g.serve()

@@ -22,10 +22,10 @@ func collect(stream func(func(clusterapi.PinInfo) error) error) (infos []cluster
 
 // allKinds prepares one CID of each status that follows from the pinset and the local pins alone.
 // No worker runs.
-func allKinds(g *rig) map[clusterapi.TrackerStatus]clusterapi.Pin {
-	pinned, remote, lost, queued := g.addTree("pinned"), g.addTree("remote"), g.addTree("lost"),
-		g.addTree("queued")
-	meta := g.addTree("meta").pin(0)
+func allKinds(r *rig) map[clusterapi.TrackerStatus]clusterapi.Pin {
+	pinned, remote, lost, queued := r.addTree("pinned"), r.addTree("remote"), r.addTree("lost"),
+		r.addTree("queued")
+	meta := r.addTree("meta").pin(0)
 	meta.Type = clusterapi.MetaType
 	kinds := map[clusterapi.TrackerStatus]clusterapi.Pin{
 		clusterapi.TrackerStatusPinned:               pinned.pin(clusterapi.PinModeRecursive),
@@ -35,12 +35,12 @@ func allKinds(g *rig) map[clusterapi.TrackerStatus]clusterapi.Pin {
 		clusterapi.TrackerStatusSharded:              meta,
 	}
 	for _, pin := range kinds {
-		g.feed.set(pin)
+		r.feed.set(pin)
 	}
-	g.pinLocally(kinds[clusterapi.TrackerStatusPinned])
-	close(g.feed.ready)
-	g.Hint(kinds[clusterapi.TrackerStatusPinQueued].Cid.Cid)
-	kinds[clusterapi.TrackerStatusUnpinned] = makeTree(g.t, "unknown").pin(0)
+	r.pinLocally(kinds[clusterapi.TrackerStatusPinned])
+	close(r.feed.ready)
+	r.Hint(kinds[clusterapi.TrackerStatusPinQueued].Cid.Cid)
+	kinds[clusterapi.TrackerStatusUnpinned] = makeTree(r.t, "unknown").pin(0)
 	return kinds
 }
 

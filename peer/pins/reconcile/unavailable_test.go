@@ -19,18 +19,18 @@ import (
 func twoMembers(context.Context) ([]peer.ID, error) { return []peer.ID{self, other}, nil }
 
 // startWithPins starts the reconciler, whose first scan finds the pins.
-func (g *rig) startWithPins(pins []clusterapi.Pin) {
-	g.feed.replace(pins...)
-	close(g.feed.ready)
-	g.serve()
-	g.eventually("the members were asked for all pins", func() bool {
-		return g.Checked() == nil && g.queue.len() == 0 && !g.feed.UnhandledChanges().All
+func (r *rig) startWithPins(pins []clusterapi.Pin) {
+	r.feed.replace(pins...)
+	close(r.feed.ready)
+	r.serve()
+	r.eventually("the members were asked for all pins", func() bool {
+		return r.Checked() == nil && r.queue.len() == 0 && !r.feed.UnhandledChanges().All
 	})
 }
 
 // stopSearches occupies all lanes, as running searches would.
-func (g *rig) stopSearches() {
-	for _, lane := range g.lanes {
+func (r *rig) stopSearches() {
+	for _, lane := range r.lanes {
 		for range cap(lane.running) {
 			lane.running <- struct{}{}
 		}
@@ -96,7 +96,7 @@ func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
 // A pin that waits for its search gets the blocks that a member has, or gets later.
 func TestWaitingPinsComeFromMembers(t *testing.T) {
 	for name, supply := range map[string]func(*rig, clusterapi.Pin, []ipld.Node){
-		"a member returns": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) { g.addMember(blocks) },
+		"a member returns": func(r *rig, _ clusterapi.Pin, blocks []ipld.Node) { r.addMember(blocks) },
 		"they are stored here": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) {
 			g.add(blocks...)
 		},

@@ -12,22 +12,22 @@ import (
 
 // twoVersions pins a tree, and stores the root of a version that shares its left leaf. That leaf is
 // removed, so a fetch that visits it waits. The right leaf of the version has not arrived yet.
-func (g *rig) twoVersions() (first, second tree) {
-	g.t.Helper()
-	ipfstest.Check(g.t, g.node, g.pins)
-	first = g.addTree("first")
-	g.feed.set(first.pin(clusterapi.PinModeRecursive))
-	g.awaitLocal(first.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
-	testkit.Must(g.t, g.node.Blockstore.DeleteBlock(g.t.Context(), first.left.Cid()))
+func (r *rig) twoVersions() (first, second tree) {
+	r.t.Helper()
+	ipfstest.Check(r.t, r.node, r.pins)
+	first = r.addTree("first")
+	r.feed.set(first.pin(clusterapi.PinModeRecursive))
+	r.awaitLocal(first.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
+	testkit.Must(r.t, r.node.Blockstore.DeleteBlock(r.t.Context(), first.left.Cid()))
 	second.left = first.left
-	second.root, second.right = testkit.NextVersion(g.t, first.root)
-	g.add(second.root)
-	g.feed.change(func() { g.feed.earlier[second.root.Cid()] = first.root.Cid() })
+	second.root, second.right = testkit.NextVersion(r.t, first.root)
+	r.add(second.root)
+	r.feed.change(func() { r.feed.earlier[second.root.Cid()] = first.root.Cid() })
 	return first, second
 }
 
 func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
-	for name, commit := range map[string]func(g *rig, first, second clusterapi.Pin){
+	for name, commit := range map[string]func(r *rig, first, second clusterapi.Pin){
 		"the earlier one stays": func(g *rig, _, second clusterapi.Pin) { g.feed.set(second) },
 		"one replaces the other": func(g *rig, first, second clusterapi.Pin) {
 			g.feed.change(func() {

@@ -25,7 +25,7 @@ type Replica struct {
 // without a new block. The results leave out the candidates that were not needed.
 //
 // The caller must not hold the lock of any CID.
-func (l *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pin clusterapi.Pin,
+func (sp *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pin clusterapi.Pin,
 	timeout time.Duration) (results []Replica) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -39,7 +39,7 @@ func (l *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pin clust
 		if next < len(candidates) {
 			id := candidates[next]
 			running.Go(func() {
-				finished <- Replica{id, request.Run(ctx, func() error { return l.replicateTo(ctx, id, cmd) })}
+				finished <- Replica{id, request.Run(ctx, func() error { return sp.replicateTo(ctx, id, cmd) })}
 			})
 			next++
 			slow = time.After(hedgeAfter)
@@ -58,8 +58,8 @@ func (l *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pin clust
 
 // replicateTo sends a command in a session of its own, so that its cancellation releases no other
 // content of the spill.
-func (l *Spiller) replicateTo(ctx context.Context, id peer.ID, cmd command) error {
-	s, err := l.dial(ctx, id)
+func (sp *Spiller) replicateTo(ctx context.Context, id peer.ID, cmd command) error {
+	s, err := sp.dial(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -67,12 +67,12 @@ func (l *Spiller) replicateTo(ctx context.Context, id peer.ID, cmd command) erro
 		s.close()
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ended {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if sp.ended {
 		s.close()
 		return errEnded
 	}
-	l.replicas = append(l.replicas, s)
+	sp.replicas = append(sp.replicas, s)
 	return nil
 }

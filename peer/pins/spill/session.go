@@ -31,13 +31,13 @@ type session struct {
 
 // dial opens a session, unless the context "opening" ends first. The session ends with the request
 // at the latest. The caller calls its close.
-func (l *Spiller) dial(opening context.Context, target peer.ID) (*session, error) {
-	ctx, cancel := context.WithCancel(l.request)
+func (sp *Spiller) dial(opening context.Context, target peer.ID) (*session, error) {
+	ctx, cancel := context.WithCancel(sp.request)
 	defer context.AfterFunc(opening, cancel)()
 	body, commands := io.Pipe()
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for syncs.Sleep(ctx, watchInterval) && l.o.Alive(target) {
+		for syncs.Sleep(ctx, watchInterval) && sp.o.Alive(target) {
 		}
 		cancel()
 		_ = body.CloseWithError(ctx.Err()) // CloseWithError always returns nil
@@ -46,7 +46,7 @@ func (l *Spiller) dial(opening context.Context, target peer.ID) (*session, error
 		cancel()
 		watching.Wait()
 	}}
-	resp, err := s.request(ctx, l.o.Transport, body)
+	resp, err := s.request(ctx, sp.o.Transport, body)
 	if err != nil {
 		s.close()
 		return nil, s.lost(err)

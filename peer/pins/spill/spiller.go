@@ -61,31 +61,31 @@ type Size struct {
 func Begin(ctx context.Context, o Options) *Spiller { return &Spiller{o: o, request: ctx} }
 
 // Target returns the member that has the blocks of the request, or "" while they are on this peer.
-func (l *Spiller) Target() peer.ID {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.upload.target == nil {
+func (sp *Spiller) Target() peer.ID {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if sp.upload.target == nil {
 		return ""
 	}
-	return l.upload.target.member
+	return sp.upload.target.member
 }
 
 // Used reports whether blocks of the request have gone to another member.
-func (l *Spiller) Used() bool { return l.Target() != "" }
+func (sp *Spiller) Used() bool { return sp.Target() != "" }
 
 // HoldAnywhere is hold on the first member that has space. It tries the likely members first, which
 // may have the blocks already. full is the error with which this peer has refused the content, or
 // nil if the spill has a target already.
-func (l *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
+func (sp *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
 	likely []peer.ID, full error) (target peer.ID, size Size, err error) {
-	targets, err := l.candidates(ctx, likely, full)
+	targets, err := sp.candidates(ctx, likely, full)
 	if err != nil {
 		return "", Size{}, err
 	}
 	err = full
 	for _, id := range targets {
-		size, err = l.hold(ctx, payer, id, pin, 0)
-		replaceable := errors.Is(err, ErrTargetLost) && id != l.Target()
+		size, err = sp.hold(ctx, payer, id, pin, 0)
+		replaceable := errors.Is(err, ErrTargetLost) && id != sp.Target()
 		if !IsFull(err) && !replaceable {
 			return id, size, err
 		}
@@ -98,36 +98,37 @@ func (l *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin c
 
 // candidates returns the members that HoldAnywhere may ask. If this peer may not spill, it returns
 // the given out-of-space error.
-func (l *Spiller) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.checkMaySpill(ctx, full); err != nil {
+func (sp *Spiller) candidates(ctx context.Context, likely []peer.ID,
+	full error) ([]peer.ID, error) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if err := sp.checkMaySpill(ctx, full); err != nil {
 		return nil, err
 	}
-	cluster, err := l.o.Cluster(ctx)
+	cluster, err := sp.o.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var targets []peer.ID
 	for _, m := range cluster.Members {
-		if m.ID != l.o.ID && CanBeTarget(m) && slices.Contains(likely, m.ID) {
+		if m.ID != sp.o.ID && CanBeTarget(m) && slices.Contains(likely, m.ID) {
 			targets = append(targets, m.ID)
 		}
 	}
-	if s := l.upload.target; s != nil && !slices.Contains(targets, s.member) {
+	if s := sp.upload.target; s != nil && !slices.Contains(targets, s.member) {
 		targets = append(targets, s.member)
 	}
-	others := chooseTargets(cluster, l.upload.bytes, append(slices.Clip(targets), l.o.ID))
+	others := chooseTargets(cluster, sp.upload.bytes, append(slices.Clip(targets), sp.o.ID))
 	return append(targets, others...), nil
 }
 
 // checkMaySpill returns full, this peer's out-of-space error, if the upload has no target yet and
 // Options.MaySpill forbids spilling.
-func (l *Spiller) checkMaySpill(ctx context.Context, full error) error {
-	if l.upload.target != nil {
+func (sp *Spiller) checkMaySpill(ctx context.Context, full error) error {
+	if sp.upload.target != nil {
 		return nil
 	}
-	allowed, err := l.o.MaySpill(ctx)
+	allowed, err := sp.o.MaySpill(ctx)
 	if err != nil || allowed {
 		return err
 	}
@@ -143,26 +144,26 @@ const shortIdleTimeout = 5 * time.Second
 
 // TryHold is like hold, for a source that could fetch the content itself. The target therefore
 // waits only shortIdleTimeout for a block. TryHold fails if Options.MaySpill forbids spilling.
-func (l *Spiller) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
+func (sp *Spiller) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
 	pin clusterapi.Pin) (Size, error) {
-	allowed, err := l.o.MaySpill(ctx)
+	allowed, err := sp.o.MaySpill(ctx)
 	if err != nil {
 		return Size{}, err
 	}
 	if !allowed {
 		return Size{}, errors.New("this peer must hold the content")
 	}
-	return l.hold(ctx, payer, id, pin, shortIdleTimeout)
+	return sp.hold(ctx, payer, id, pin, shortIdleTimeout)
 }
 
 // hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
 // known. The pin's PinUpdate may name an earlier version, and the payer's quota limits the fetch.
 // The caller must not hold the lock of any CID.
-func (l *Spiller) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
+func (sp *Spiller) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
 	idleTimeout time.Duration) (Size, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s, err := l.sessionWith(id)
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	s, err := sp.sessionWith(id)
 	if err != nil {
 		return Size{}, err
 	}
@@ -170,7 +171,7 @@ func (l *Spiller) hold(ctx context.Context, payer consensus.Owner, id peer.ID, p
 	o.Account, o.MaxBytes = payer.Name, payer.MaxBytes
 	r, err := s.call(ctx, o)
 	if r.OverBytes > 0 {
-		return Size{}, l.o.OverQuota(payer, r.OverBytes)
+		return Size{}, sp.o.OverQuota(payer, r.OverBytes)
 	}
 	return Size{r.Bytes, r.Estimated}, err
 }
@@ -185,48 +186,48 @@ var errEnded = errors.New("the request has ended")
 
 // sessionWith returns the session with a spill target, and opens it if needed. The session stays
 // open until End, because other members may still fetch blocks from that target.
-func (l *Spiller) sessionWith(id peer.ID) (*session, error) {
-	if l.ended {
+func (sp *Spiller) sessionWith(id peer.ID) (*session, error) {
+	if sp.ended {
 		return nil, errEnded
 	}
-	if s := l.sessions[id]; s != nil {
+	if s := sp.sessions[id]; s != nil {
 		return s, nil
 	}
-	s, err := l.dial(l.request, id)
+	s, err := sp.dial(sp.request, id)
 	if err != nil {
 		return nil, err
 	}
-	if l.sessions == nil {
-		l.sessions = make(map[peer.ID]*session)
+	if sp.sessions == nil {
+		sp.sessions = make(map[peer.ID]*session)
 	}
-	l.sessions[id] = s
+	sp.sessions[id] = s
 	return s, nil
 }
 
 // NoteCommit records that a commit has ended. Blocks stored before the commit are not moved if the
 // target changes later. If inDoubt is true, the targets keep the commit's content until they have
 // learned the outcome from the pinset.
-func (l *Spiller) NoteCommit(inDoubt bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.upload.cids, l.upload.bytes, l.upload.immovable = nil, 0, false
-	l.inDoubt = l.inDoubt || inDoubt
+func (sp *Spiller) NoteCommit(inDoubt bool) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	sp.upload.cids, sp.upload.bytes, sp.upload.immovable = nil, 0, false
+	sp.inDoubt = sp.inDoubt || inDoubt
 }
 
 // End ends the spill. A target keeps committed content until enough holders have confirmed their
 // copies. End may be called twice.
-func (l *Spiller) End() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, s := range slices.AppendSeq(l.replicas, maps.Values(l.sessions)) {
-		if !l.inDoubt {
+func (sp *Spiller) End() {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	for _, s := range slices.AppendSeq(sp.replicas, maps.Values(sp.sessions)) {
+		if !sp.inDoubt {
 			// If the target misses this command, it keeps the held content until it learns the outcome of
 			// the request's commit.
-			_, _ = s.call(l.request, command{Verb: verbEnd})
+			_, _ = s.call(sp.request, command{Verb: verbEnd})
 		}
 		s.close()
 	}
-	l.sessions, l.replicas, l.upload, l.ended = nil, nil, upload{}, true
+	sp.sessions, sp.replicas, sp.upload, sp.ended = nil, nil, upload{}, true
 }
 
 // CanBeTarget reports whether a member can be a spill target: it must be alive, not be an edge, and

@@ -72,7 +72,7 @@ type source struct {
 }
 
 func newSource(t *testing.T, others ...*disk) *source {
-	b := &source{own: newDisk(2)}
+	s := &source{own: newDisk(2)}
 	var cluster placement.Cluster
 	disks, addrs := make(map[peer.ID]*disk), make(map[string]string)
 	for i, d := range others {
@@ -85,24 +85,24 @@ func newSource(t *testing.T, others ...*disk) *source {
 	connect := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, addrs[strings.TrimSuffix(addr, ":80")])
 	}
-	b.Spiller = Begin(t.Context(), Options{ID: "self", Blocks: b.own.Blockstore,
+	s.Spiller = Begin(t.Context(), Options{ID: "self", Blocks: s.own.Blockstore,
 		Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true},
 		Cluster:   func(context.Context) (placement.Cluster, error) { return cluster, nil },
 		Alive:     func(id peer.ID) bool { return !disks[id].frozen.Load() },
 		MaySpill:  func(context.Context) (bool, error) { return true, nil }})
-	t.Cleanup(b.End)
-	return b
+	t.Cleanup(s.End)
+	return s
 }
 
 // store stores some more blocks.
-func (b *source) store(ctx context.Context, n int) error {
+func (s *source) store(ctx context.Context, n int) error {
 	for range n {
-		next := []block.Block{block.NewBlock(fmt.Append(nil, len(b.stored)))}
-		here := func(ctx context.Context) error { return b.own.Put(ctx, next) }
-		if err := b.Put(ctx, next, here); err != nil {
+		next := []block.Block{block.NewBlock(fmt.Append(nil, len(s.stored)))}
+		here := func(ctx context.Context) error { return s.own.Put(ctx, next) }
+		if err := s.Put(ctx, next, here); err != nil {
 			return err
 		}
-		b.stored = append(b.stored, next[0].Cid())
+		s.stored = append(s.stored, next[0].Cid())
 	}
 	return nil
 }

@@ -60,23 +60,23 @@ func sizeOf(all []block.Block) (bytes uint64) {
 }
 
 // Put implements blocks.Overflow.
-func (l *Spiller) Put(ctx context.Context, all []block.Block,
+func (sp *Spiller) Put(ctx context.Context, all []block.Block,
 	here func(context.Context) error) error {
-	if l.Used() {
-		return l.addToUpload(ctx, all, nil)
+	if sp.Used() {
+		return sp.addToUpload(ctx, all, nil)
 	}
 	full := here(blocks.WithoutWaiting(ctx))
 	if full != nil && !IsFull(full) {
 		return full
 	}
-	err := l.addToUpload(ctx, all, full)
-	if err == nil || l.Used() {
+	err := sp.addToUpload(ctx, all, full)
+	if err == nil || sp.Used() {
 		return err
 	}
 	full = here(ctx) // storing on this peer may wait for a garbage collection
 	switch {
 	case full == nil:
-		return l.addToUpload(ctx, all, nil)
+		return sp.addToUpload(ctx, all, nil)
 	case IsFull(full):
 		return err
 	}
@@ -85,44 +85,44 @@ func (l *Spiller) Put(ctx context.Context, all []block.Block,
 
 // addToUpload adds blocks to the upload, and sends them to its target if it has one. full is the
 // error with which this peer has refused them, or nil.
-func (l *Spiller) addToUpload(ctx context.Context, all []block.Block, full error) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (sp *Spiller) addToUpload(ctx context.Context, all []block.Block, full error) error {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
 	err := full
-	if s := l.upload.target; s != nil {
+	if s := sp.upload.target; s != nil {
 		err = send(ctx, s, all)
 	}
 	if IsFull(err) {
-		err = l.move(ctx, all, err)
+		err = sp.move(ctx, all, err)
 	}
 	if err == nil {
-		l.upload.note(all)
+		sp.upload.note(all)
 	}
 	return err
 }
 
 // move sends the whole upload and more blocks to a new spill target. full is the error with which
 // this peer or the present target has refused the blocks.
-func (l *Spiller) move(ctx context.Context, more []block.Block, full error) error {
-	if l.upload.immovable {
+func (sp *Spiller) move(ctx context.Context, more []block.Block, full error) error {
+	if sp.upload.immovable {
 		return full
 	}
-	if err := l.checkMaySpill(ctx, full); err != nil {
+	if err := sp.checkMaySpill(ctx, full); err != nil {
 		return err
 	}
-	cluster, err := l.o.Cluster(ctx)
+	cluster, err := sp.o.Cluster(ctx)
 	if err != nil {
 		return err
 	}
-	u := &l.upload
-	targets := chooseTargets(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
+	u := &sp.upload
+	targets := chooseTargets(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), sp.o.ID))
 	if u.target != nil {
 		slices.Reverse(targets) // the target is full, so try the emptiest member first
 	}
 	err = full
 	for _, id := range targets {
 		u.tried = append(u.tried, id)
-		err = l.moveTo(ctx, id, more)
+		err = sp.moveTo(ctx, id, more)
 		if !IsFull(err) && !errors.Is(err, ErrTargetLost) {
 			return err
 		}
@@ -133,15 +133,15 @@ func (l *Spiller) move(ctx context.Context, more []block.Block, full error) erro
 	return err
 }
 
-func (l *Spiller) moveTo(ctx context.Context, id peer.ID, more []block.Block) error {
-	to, err := l.sessionWith(id)
+func (sp *Spiller) moveTo(ctx context.Context, id peer.ID, more []block.Block) error {
+	to, err := sp.sessionWith(id)
 	if err != nil {
 		return err
 	}
 	var batch []block.Block
 	var bytes int
-	for c := range l.upload.cids {
-		b, err := l.read(ctx, c)
+	for c := range sp.upload.cids {
+		b, err := sp.read(ctx, c)
 		if err != nil {
 			return fmt.Errorf("pass the upload on to peer %s: %w", id, err)
 		}
@@ -158,7 +158,7 @@ func (l *Spiller) moveTo(ctx context.Context, id peer.ID, more []block.Block) er
 	if err := send(ctx, to, append(batch, more...)); err != nil {
 		return err
 	}
-	l.upload.target = to
+	sp.upload.target = to
 	return nil
 }
 
@@ -173,23 +173,23 @@ func send(ctx context.Context, to *session, all []block.Block) error {
 }
 
 // Get implements blocks.Overflow.
-func (l *Spiller) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.upload.target == nil {
+func (sp *Spiller) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if sp.upload.target == nil {
 		return nil, ipld.ErrNotFound{Cid: c}
 	}
-	return l.read(ctx, c)
+	return sp.read(ctx, c)
 }
 
 // Whole reports whether the spill target has all blocks below a CID. It is false without a target.
-func (l *Spiller) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.upload.target == nil {
+func (sp *Spiller) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
+	sp.mu.Lock()
+	defer sp.mu.Unlock()
+	if sp.upload.target == nil {
 		return false, nil
 	}
-	r, err := l.upload.target.call(ctx, command{Verb: verbHas, Cids: []cid.Cid{c.Cid}})
+	r, err := sp.upload.target.call(ctx, command{Verb: verbHas, Cids: []cid.Cid{c.Cid}})
 	if err != nil {
 		return false, err
 	}
@@ -197,11 +197,11 @@ func (l *Spiller) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 }
 
 // read returns a block of the upload, from its spill target or from this peer.
-func (l *Spiller) read(ctx context.Context, c cid.Cid) (block.Block, error) {
-	if l.upload.target == nil {
-		return l.o.Blocks.Get(blocks.WithoutOverflow(ctx), c)
+func (sp *Spiller) read(ctx context.Context, c cid.Cid) (block.Block, error) {
+	if sp.upload.target == nil {
+		return sp.o.Blocks.Get(blocks.WithoutOverflow(ctx), c)
 	}
-	r, err := l.upload.target.call(ctx, command{Verb: verbGet, Cids: []cid.Cid{c}})
+	r, err := sp.upload.target.call(ctx, command{Verb: verbGet, Cids: []cid.Cid{c}})
 	if err != nil {
 		return nil, err
 	}

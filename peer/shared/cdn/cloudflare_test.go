@@ -167,12 +167,12 @@ func TestHookAndCloudflare(t *testing.T) {
 func TestChangedListsArePurged(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	l := &DenylistPurges{State: r.state, Logger: slog.New(slog.DiscardHandler)}
-	l.Changed([]string{"b"})
-	l.Changed([]string{"a"})
+	p := &DenylistPurges{State: r.state, Logger: slog.New(slog.DiscardHandler)}
+	p.Changed([]string{"b"})
+	p.Changed([]string{"a"})
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = l.Serve(ctx) })
+	serving.Go(func() { _ = p.Serve(ctx) })
 	defer serving.Wait()
 	defer cancel()
 	d := r.leader()

@@ -30,55 +30,55 @@ type DenylistPurges struct {
 }
 
 // Changed takes the tags of a change that is in force. It does not block.
-func (l *DenylistPurges) Changed(tags []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.add(tags)
+func (p *DenylistPurges) Changed(tags []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.add(tags)
 }
 
 // add keeps tags for the queue, and bounds them. The caller holds mu.
-func (l *DenylistPurges) add(tags []string) {
-	if l.tags = union(l.tags, tags); len(l.tags) > cachetag.MaxPerChange {
-		l.tags = []string{cachetag.All}
+func (p *DenylistPurges) add(tags []string) {
+	if p.tags = union(p.tags, tags); len(p.tags) > cachetag.MaxPerChange {
+		p.tags = []string{cachetag.All}
 	}
 }
 
 // Applied takes all of the cluster's rules, once they are in force. served says that the gateway
 // has served requests under the previous ones. New rules then get a purge if they are older than
 // ruleDelay: this peer was slow or cut off, or they come from a backup. It does not block.
-func (l *DenylistPurges) Applied(rules []api.DenyRule, served bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *DenylistPurges) Applied(rules []api.DenyRule, served bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	var late []string
 	inForce := make(map[string]bool, len(rules))
 	for _, r := range rules {
 		inForce[r.Rule] = true
-		if served && !l.inForce[r.Rule] && time.Since(r.At) >= ruleDelay {
+		if served && !p.inForce[r.Rule] && time.Since(r.At) >= ruleDelay {
 			late = append(late, cachetag.OfRule(r.Rule)...)
 		}
 	}
-	l.inForce = inForce
-	l.add(late)
+	p.inForce = inForce
+	p.add(late)
 }
 
 // Serve queues the changes until ctx ends, and then returns nil.
-func (l *DenylistPurges) Serve(ctx context.Context) error {
-	failing := logging.Throttle{Logger: l.Logger,
+func (p *DenylistPurges) Serve(ctx context.Context) error {
+	failing := logging.Throttle{Logger: p.Logger,
 		FailureMessage:  "cannot queue the purge for a changed denylist; retrying",
 		RecoveryMessage: "the purge for a changed denylist is queued"}
 	for syncs.Tick(ctx, time.Second) {
-		l.mu.Lock()
-		tags := l.tags
-		l.tags = nil
-		l.mu.Unlock()
+		p.mu.Lock()
+		tags := p.tags
+		p.tags = nil
+		p.mu.Unlock()
 		if len(tags) == 0 {
 			continue
 		}
 		id := sha256.Sum256([]byte(strings.Join(tags, ","))) // replaces the same purge of another peer
-		err := records.Commit(consensus.AsOperator(ctx), l.State,
+		err := records.Commit(consensus.AsOperator(ctx), p.State,
 			staleEntries(nil).Put(hex.EncodeToString(id[:16]), staleEntry{Tags: tags}))
 		if err != nil {
-			l.Changed(tags)
+			p.Changed(tags)
 		}
 		failing.Record(err)
 	}

@@ -34,13 +34,13 @@ func nameOf(c cid.Cid) string {
 
 // links counts the reads of each block in looks. A block outside the map does not exist. A block
 // with the link "?" cannot be looked up.
-func (d graph) links(t testing.TB, looks map[string]int) linksOf {
+func (g graph) links(t testing.TB, looks map[string]int) linksOf {
 	var mu sync.Mutex
 	return func(_ context.Context, c cid.Cid) (out []cid.Cid, err error) {
 		mu.Lock()
 		looks[nameOf(c)]++
 		mu.Unlock()
-		links, ok := d[nameOf(c)]
+		links, ok := g[nameOf(c)]
 		switch {
 		case !ok:
 			return nil, ipld.ErrNotFound{Cid: c}

@@ -33,15 +33,15 @@ func Addresses(s records.State) records.Table[Address] {
 // SiteAt returns the published name at a label, a host name or an IPNS name, from this peer's
 // applied state. At a preview's label, the preview is the current version. It does not find plain
 // names, which gateway clients see as in kubo. The caller must not change the slices of the result.
-func (n *Service) SiteAt(ctx context.Context, address string) (_ keys.Site, found bool, err error) {
-	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
+func (s *Service) SiteAt(ctx context.Context, address string) (_ keys.Site, found bool, err error) {
+	name, known, err := s.lookUp(consensus.WithStale(ctx), address)
 	if err != nil {
 		return keys.Site{}, false, fmt.Errorf("look up the address %s: %w", address, err)
 	}
 	if !known {
 		return keys.Site{}, false, nil
 	}
-	shown, _, err := n.publicSite(ctx, name, address)
+	shown, _, err := s.publicSite(ctx, name, address)
 	if err != nil {
 		return keys.Site{}, false, fmt.Errorf("read the name at %s: %w", address, err)
 	}
@@ -50,10 +50,10 @@ func (n *Service) SiteAt(ctx context.Context, address string) (_ keys.Site, foun
 
 // label returns the label in a host name below the domain for labels, and other addresses
 // unchanged.
-func (n *Service) label(address string) string {
+func (s *Service) label(address string) string {
 	address = strings.ToLower(address)
-	label, below := strings.CutSuffix(address, "."+n.o.Sites)
-	if below && n.o.Sites != "" && !strings.Contains(label, ".") {
+	label, below := strings.CutSuffix(address, "."+s.o.Sites)
+	if below && s.o.Sites != "" && !strings.Contains(label, ".") {
 		return label
 	}
 	return address
@@ -68,13 +68,13 @@ var (
 
 // lookUp returns the name behind the first segment of a path: an IPNS name, a label or a host name.
 // Foreign domains have none.
-func (n *Service) lookUp(ctx context.Context,
+func (s *Service) lookUp(ctx context.Context,
 	segment string) (name ipns.Name, ours bool, err error) {
 	if name, err := ipns.NameFromString(segment); err == nil {
 		return name, true, nil
 	}
-	segment = n.label(segment)
-	addresses := Addresses(n.o.Values)
+	segment = s.label(segment)
+	addresses := Addresses(s.o.Values)
 	found, err := addresses.Get(consensus.WithStale(ctx), segment)
 	if err == nil && found.Revision == 0 && !strings.Contains(segment, ".") {
 		// It is not a domain, so the address may be too new for this peer.
@@ -89,14 +89,14 @@ func (n *Service) lookUp(ctx context.Context,
 
 // publicSite returns a published name as gateway clients of one of its addresses see it, from this
 // peer's applied state. preview reports whether the address belongs to a preview.
-func (n *Service) publicSite(ctx context.Context, name ipns.Name,
+func (s *Service) publicSite(ctx context.Context, name ipns.Name,
 	address string) (shown keys.Site, preview bool, err error) {
-	all, id := keys.Sites(n.o.Values), name.String()
-	value, err := n.appliedValue(ctx, all.Prefix+id)
+	all, id := keys.Sites(s.o.Values), name.String()
+	value, err := s.appliedValue(ctx, all.Prefix+id)
 	if err != nil || value.Data == nil {
 		return shown, false, err
 	}
-	known, _ := n.siteCache.Get(id)
+	known, _ := s.siteCache.Get(id)
 	if known.Revision != value.Revision {
 		known.Value, err = all.Codec.Decode(value.Data)
 		if err != nil {
@@ -104,9 +104,9 @@ func (n *Service) publicSite(ctx context.Context, name ipns.Name,
 		}
 		known.Revision = value.Revision
 		known.Value.IPNS = id
-		n.siteCache.Add(id, known)
+		s.siteCache.Add(id, known)
 	}
-	shown, label := known.Value, n.label(address)
+	shown, label := known.Value, s.label(address)
 	i := slices.IndexFunc(shown.Versions, func(v keys.SiteVersion) bool { return v.Label == label })
 	if i >= 0 {
 		shown.Label = label

@@ -70,22 +70,22 @@ func (all *deliveries) forget() {
 
 // DeliveryTask returns the leader task that sends each record to the network until a node outside
 // the cluster has stored it. It commits nothing, and sends nothing while it knows no such node.
-func (n *Service) DeliveryTask() leadertask.Task {
-	return leadertask.Task{Name: "deliver names", Every: time.Second, Begin: n.deliveries.forget,
-		Do: func(ctx context.Context) (bool, error) { return false, n.deliver(ctx) }}
+func (s *Service) DeliveryTask() leadertask.Task {
+	return leadertask.Task{Name: "deliver names", Every: time.Second, Begin: s.deliveries.forget,
+		Do: func(ctx context.Context) (bool, error) { return false, s.deliver(ctx) }}
 }
 
 // Unpublished returns the number of names whose current record the leader could not yet store on a
 // node outside the cluster. It is 0 on other peers, and in a cluster that has no wider DHT. It
 // reads only memory.
-func (n *Service) Unpublished() (count int) {
-	if !n.o.Leads() {
+func (s *Service) Unpublished() (count int) {
+	if !s.o.Leads() {
 		return 0
 	}
-	now := n.o.Now()
-	n.deliveries.mu.Lock()
-	defer n.deliveries.mu.Unlock()
-	for _, d := range n.deliveries.byName {
+	now := s.o.Now()
+	s.deliveries.mu.Lock()
+	defer s.deliveries.mu.Unlock()
+	for _, d := range s.deliveries.byName {
 		if d.overdue && !d.done && d.end.After(now) {
 			count++
 		}
@@ -94,16 +94,16 @@ func (n *Service) Unpublished() (count int) {
 }
 
 // deliver starts the deliveries that are due, and does not wait for them.
-func (n *Service) deliver(ctx context.Context) error {
-	all, reachable := &n.deliveries, n.hasExternalNodes(ctx)
-	if !reachable && !n.expectsExternalNodes() {
+func (s *Service) deliver(ctx context.Context) error {
+	all, reachable := &s.deliveries, s.hasExternalNodes(ctx)
+	if !reachable && !s.expectsExternalNodes() {
 		all.forget()
 		return nil
 	}
-	if err := n.followRecords(ctx); err != nil {
+	if err := s.followRecords(ctx); err != nil {
 		return fmt.Errorf("list the records of names: %w", err)
 	}
-	now := n.o.Now()
+	now := s.o.Now()
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, d := range all.byName {
@@ -112,7 +112,7 @@ func (n *Service) deliver(ctx context.Context) error {
 			d.overdue, d.retryAt = true, time.Time{}
 		case d.isDue(now) && all.workers < announceWorkers:
 			all.workers++
-			n.background.Go(n.deliverDue)
+			s.background.Go(s.deliverDue)
 		}
 	}
 	return nil
@@ -123,11 +123,11 @@ func (d *delivery) isDue(now time.Time) bool {
 }
 
 // followRecords gives each current record a delivery, and drops all others.
-func (n *Service) followRecords(ctx context.Context) error {
-	all := &n.deliveries
+func (s *Service) followRecords(ctx context.Context) error {
+	all := &s.deliveries
 	var last uint64
 	for _, changing := range []string{space.IPNS, space.Record} {
-		at, err := records.LastChange(n.o.Values, changing, all.seen) // only the leader task writes seen
+		at, err := records.LastChange(s.o.Values, changing, all.seen) // only the leader task writes seen
 		if err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (n *Service) followRecords(ctx context.Context) error {
 	}
 	current := make(map[string]pinset.Value)
 	for _, prefix := range []string{storedPrefix, publishedPrefix} { // the cluster's own record wins
-		values, err := n.o.Values.Values(consensus.WithStale(ctx), prefix)
+		values, err := s.o.Values.Values(consensus.WithStale(ctx), prefix)
 		if err != nil {
 			return err
 		}
@@ -178,27 +178,27 @@ func newDelivery(id string, value pinset.Value) *delivery {
 }
 
 // deliverDue is one worker. It returns when no delivery is due.
-func (n *Service) deliverDue() {
-	for d := n.takeDue(); d != nil; d = n.takeDue() {
-		held := n.storeExternally(n.ctx, d.name, d.value.Data)
+func (s *Service) deliverDue() {
+	for d := s.takeDue(); d != nil; d = s.takeDue() {
+		held := s.storeExternally(s.ctx, d.name, d.value.Data)
 		if held != nil && targetOf(held) != targetOf(d.value.Data) {
-			n.warnOutranked(d, held)
+			s.warnOutranked(d, held)
 		}
-		retryAt := n.o.Now().Add(syncs.Backoff(firstRetry, lastRetry, d.failures))
-		n.deliveries.mu.Lock()
+		retryAt := s.o.Now().Add(syncs.Backoff(firstRetry, lastRetry, d.failures))
+		s.deliveries.mu.Lock()
 		d.running, d.done = false, held != nil // retries cannot replace a better record either
 		if !d.done {
 			d.overdue, d.retryAt = true, retryAt
 			d.failures++
 		}
-		n.deliveries.mu.Unlock()
+		s.deliveries.mu.Unlock()
 	}
 }
 
 // takeDue returns the next delivery for a worker. After nil the worker must return.
-func (n *Service) takeDue() (next *delivery) {
-	proceed := n.ctx.Err() == nil && n.o.Leads() && n.hasExternalNodes(n.ctx)
-	all, now := &n.deliveries, n.o.Now()
+func (s *Service) takeDue() (next *delivery) {
+	proceed := s.ctx.Err() == nil && s.o.Leads() && s.hasExternalNodes(s.ctx)
+	all, now := &s.deliveries, s.o.Now()
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, d := range all.byName {
@@ -216,10 +216,10 @@ func (n *Service) takeDue() (next *delivery) {
 
 // warnOutranked logs that the network has a better record for one of the cluster's own names,
 // unless the cluster has changed the name meanwhile.
-func (n *Service) warnOutranked(d *delivery, held []byte) {
-	now, err := n.appliedValue(n.ctx, RecordKey(d.name))
+func (s *Service) warnOutranked(d *delivery, held []byte) {
+	now, err := s.appliedValue(s.ctx, RecordKey(d.name))
 	if err == nil && now.Revision == d.value.Revision {
-		n.o.Logger.Warn("another node publishes a name of this cluster, and its record wins; remove "+
+		s.o.Logger.Warn("another node publishes a name of this cluster, and its record wins; remove "+
 			"the key here, or use \"ipfs name publish\" with a higher --sequence", "name", d.name,
 			"sequence", sequenceOf(held))
 	}

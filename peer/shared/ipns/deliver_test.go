@@ -36,12 +36,12 @@ type externalNode struct {
 	refused atomic.Int32
 }
 
-func (o *externalNode) Validate(key string, rec []byte) error {
-	if o.refuses.Load() {
-		o.refused.Add(1)
+func (n *externalNode) Validate(key string, rec []byte) error {
+	if n.refuses.Load() {
+		n.refused.Add(1)
 		return errors.New("refused")
 	}
-	return o.Validator.Validate(key, rec)
+	return n.Validator.Validate(key, rec)
 }
 
 func newExternalNode(t *testing.T) *externalNode {
@@ -55,15 +55,15 @@ func newExternalNode(t *testing.T) *externalNode {
 	return o
 }
 
-func (o *externalNode) address() peer.AddrInfo {
-	return peer.AddrInfo{ID: o.dht.PeerID(), Addrs: o.dht.Host().Addrs()}
+func (n *externalNode) address() peer.AddrInfo {
+	return peer.AddrInfo{ID: n.dht.PeerID(), Addrs: n.dht.Host().Addrs()}
 }
 
 // has reports whether a node's DHT has stored the cluster's value as the record of a name.
-func has(t *testing.T, n *Service, node peer.ID, prefix string, name ipns.Name) bool {
-	want, err := n.appliedValue(t.Context(), prefix+name.String())
+func has(t *testing.T, s *Service, node peer.ID, prefix string, name ipns.Name) bool {
+	want, err := s.appliedValue(t.Context(), prefix+name.String())
 	testkit.Must(t, err)
-	messenger, err := dhtpb.NewProtocolMessenger(n.network().MessageSender())
+	messenger, err := dhtpb.NewProtocolMessenger(s.network().MessageSender())
 	testkit.Must(t, err)
 	got, _, _ := messenger.GetValue(t.Context(), node, string(name.RoutingKey()))
 	return got != nil && bytes.Equal(got.GetValue(), want.Data)

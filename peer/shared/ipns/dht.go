@@ -26,11 +26,11 @@ const (
 )
 
 // network returns the DHT that must store the records, or nil if the node has none.
-func (n *Service) network() *dht.IpfsDHT {
-	switch both := n.o.Node.DHT; {
+func (s *Service) network() *dht.IpfsDHT {
+	switch both := s.o.Node.DHT; {
 	case both == nil || both.WAN == nil:
 		return nil
-	case n.o.Public || both.WANActive():
+	case s.o.Public || both.WANActive():
 		return both.WAN
 	default:
 		return both.LAN
@@ -38,49 +38,49 @@ func (n *Service) network() *dht.IpfsDHT {
 }
 
 // externalNodes removes the members' nodes from a list.
-func (n *Service) externalNodes(ctx context.Context, nodes []peer.ID) []peer.ID {
-	nodes = slices.DeleteFunc(nodes, func(id peer.ID) bool { return ipfs.IsMember(n.o.Node, id) })
+func (s *Service) externalNodes(ctx context.Context, nodes []peer.ID) []peer.ID {
+	nodes = slices.DeleteFunc(nodes, func(id peer.ID) bool { return ipfs.IsMember(s.o.Node, id) })
 	if len(nodes) == 0 {
 		return nil
 	}
-	known := n.o.Nodes(ctx) // a member is admitted only after its hello
+	known := s.o.Nodes(ctx) // a member is admitted only after its hello
 	return slices.DeleteFunc(nodes, func(id peer.ID) bool { return slices.Contains(known, id) })
 }
 
 // hasExternalNodes reports whether the node's DHT has a node outside the cluster.
-func (n *Service) hasExternalNodes(ctx context.Context) bool {
-	d := n.network()
-	return d != nil && len(n.externalNodes(ctx, d.RoutingTable().ListPeers())) > 0
+func (s *Service) hasExternalNodes(ctx context.Context) bool {
+	d := s.network()
+	return d != nil && len(s.externalNodes(ctx, d.RoutingTable().ListPeers())) > 0
 }
 
 // expectsExternalNodes reports whether the settings make the node a part of a wider DHT.
-func (n *Service) expectsExternalNodes() bool {
-	if n.network() == nil {
+func (s *Service) expectsExternalNodes() bool {
+	if s.network() == nil {
 		return false
 	}
-	conf, err := n.o.Node.Repo.Config()
-	return n.o.Public || err == nil && len(conf.Bootstrap) > 0
+	conf, err := s.o.Node.Repo.Config()
+	return s.o.Public || err == nil && len(conf.Bootstrap) > 0
 }
 
 // storeExternally sends a record to the network, unless an outside node has it or a better one. It
 // returns the record that such a node has afterwards, or nil. The node must have a DHT.
-func (n *Service) storeExternally(ctx context.Context, name ipns.Name, raw []byte) []byte {
-	d := n.network()
+func (s *Service) storeExternally(ctx context.Context, name ipns.Name, raw []byte) []byte {
+	d := s.network()
 	limited, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	// After an error the list has the nodes that were found until then.
 	nodes, _ := d.GetClosestPeers(limited, string(name.RoutingKey()))
-	nodes = n.externalNodes(ctx, nodes)
-	if held := n.queryRecord(ctx, d, nodes, name, raw); held != nil {
+	nodes = s.externalNodes(ctx, nodes)
+	if held := s.queryRecord(ctx, d, nodes, name, raw); held != nil {
 		return held
 	}
-	n.send(ctx, name, raw)
-	return n.queryRecord(ctx, d, nodes, name, raw)
+	s.send(ctx, name, raw)
+	return s.queryRecord(ctx, d, nodes, name, raw)
 }
 
 // queryRecord asks nodes for the record of a name. It returns the first reply that is raw or
 // better, or nil.
-func (n *Service) queryRecord(ctx context.Context, d *dht.IpfsDHT, nodes []peer.ID, name ipns.Name,
+func (s *Service) queryRecord(ctx context.Context, d *dht.IpfsDHT, nodes []peer.ID, name ipns.Name,
 	raw []byte) []byte {
 	messenger, err := dhtpb.NewProtocolMessenger(d.MessageSender())
 	if err != nil {
@@ -92,7 +92,7 @@ func (n *Service) queryRecord(ctx context.Context, d *dht.IpfsDHT, nodes []peer.
 	for _, held := range syncs.Parallel(nodes, func(id peer.ID) []byte {
 		answer, _, _ := messenger.GetValue(ctx, id, key) // nil after an error
 		held := answer.GetValue()
-		if !bytes.Equal(held, raw) && (n.validate(name, held) != nil || !n.supersedes(key, held, raw)) {
+		if !bytes.Equal(held, raw) && (s.validate(name, held) != nil || !s.supersedes(key, held, raw)) {
 			return nil
 		}
 		cancel() // one is enough

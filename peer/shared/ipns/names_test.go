@@ -18,9 +18,9 @@ import (
 )
 
 // wantResolved checks where a path leads, with and without the cache of the node's name system.
-func wantResolved(t testing.TB, n *Service, from, to path.Path) {
+func wantResolved(t testing.TB, s *Service, from, to path.Path) {
 	t.Helper()
-	got, err := n.Node().Namesys.Resolve(consensus.AsOperator(t.Context()), from)
+	got, err := s.Node().Namesys.Resolve(consensus.AsOperator(t.Context()), from)
 	if err != nil || got.Path.String() != to.String() {
 		t.Errorf("%s leads to %v, %v, want %s", from, got.Path, err, to)
 	}

@@ -20,52 +20,52 @@ import (
 const nodePrefix = space.Node + "/"
 
 // isNode reports whether a name is the ID of a current or former member's node.
-func (n *Service) isNode(ctx context.Context, name ipns.Name) bool {
+func (s *Service) isNode(ctx context.Context, name ipns.Name) bool {
 	// after an error only current members count
-	known, _ := n.appliedValue(ctx, nodePrefix+name.String())
-	return known.Revision != 0 || slices.Contains(n.o.Nodes(ctx), name.Peer())
+	known, _ := s.appliedValue(ctx, nodePrefix+name.String())
+	return known.Revision != 0 || slices.Contains(s.o.Nodes(ctx), name.Peer())
 }
 
 // publishedSelf returns the name of the key self, if the cluster has published it.
-func (n *Service) publishedSelf(ctx context.Context) (ipns.Name, bool) {
-	self, err := n.o.Keys.ByName(ctx, "self")
+func (s *Service) publishedSelf(ctx context.Context) (ipns.Name, bool) {
+	self, err := s.o.Keys.ByName(ctx, "self")
 	if err != nil || self.Private == nil {
 		return ipns.Name{}, false
 	}
-	record, _ := n.appliedValue(ctx, RecordKey(self.Name))
+	record, _ := s.appliedValue(ctx, RecordKey(self.Name))
 	return self.Name, record.Data != nil
 }
 
 // MeansSelf reports whether a command's key option is an alias of the cluster's self. An imported
 // key with the same ID takes precedence, and a tenant's self has no aliases.
-func (n *Service) MeansSelf(ctx context.Context, key string) bool {
+func (s *Service) MeansSelf(ctx context.Context, key string) bool {
 	name, err := ipns.NameFromString(key)
 	if err != nil {
 		return false
 	}
 	who := consensus.OwnerOf(ctx)
-	if who.Tenant && who.Name != "" || !n.isNode(ctx, name) {
+	if who.Tenant && who.Name != "" || !s.isNode(ctx, name) {
 		return false
 	}
-	all, err := n.o.Keys.All(ctx)
+	all, err := s.o.Keys.All(ctx)
 	return err == nil && all[name].Private == nil
 }
 
 // RecordNodesTask returns the leader task that stores the IDs of the members' nodes once self is
 // published. Links with these IDs then outlive their machines.
-func (n *Service) RecordNodesTask() leadertask.Task {
+func (s *Service) RecordNodesTask() leadertask.Task {
 	return leadertask.Task{Name: "record the IDs of the nodes", Every: 5 * time.Second,
-		Do: n.recordNodes}
+		Do: s.recordNodes}
 }
 
-func (n *Service) recordNodes(ctx context.Context) (more bool, err error) {
-	if _, ok := n.publishedSelf(ctx); !ok {
+func (s *Service) recordNodes(ctx context.Context) (more bool, err error) {
+	if _, ok := s.publishedSelf(ctx); !ok {
 		return false, nil
 	}
-	for _, id := range n.o.Nodes(ctx) {
-		known, err := n.appliedValue(ctx, nodePrefix+ipns.NameFromPeer(id).String())
+	for _, id := range s.o.Nodes(ctx) {
+		known, err := s.appliedValue(ctx, nodePrefix+ipns.NameFromPeer(id).String())
 		if err == nil && known.Revision == 0 {
-			err = n.commit(ctx, pinset.SetValueOp(known.Key, nil))
+			err = s.commit(ctx, pinset.SetValueOp(known.Key, nil))
 		}
 		if err != nil {
 			return false, err

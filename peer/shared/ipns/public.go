@@ -14,11 +14,11 @@ import (
 
 // leasedContext returns a context whose reads of names need no leader. They see every acknowledged
 // change, unless this peer has lost its leader. After an error the context is ctx.
-func (n *Service) leasedContext(ctx context.Context) (context.Context, error) {
+func (s *Service) leasedContext(ctx context.Context) (context.Context, error) {
 	if consensus.IsStale(ctx) {
 		return ctx, nil
 	}
-	if err := n.o.Values.Lease().EnsureUnlessLeaderless(ctx); err != nil {
+	if err := s.o.Values.Lease().EnsureUnlessLeaderless(ctx); err != nil {
 		return ctx, httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("read record of a name: %w", err))
 	}
@@ -27,8 +27,8 @@ func (n *Service) leasedContext(ctx context.Context) (context.Context, error) {
 
 // OwnRecord returns the valid record that the cluster has published for a name, or nil. It is for
 // gateway clients, and never asks the network.
-func (n *Service) OwnRecord(ctx context.Context, name ipns.Name) ([]byte, error) {
-	rec, ours, err := n.publicRouter().find(ctx, name)
+func (s *Service) OwnRecord(ctx context.Context, name ipns.Name) ([]byte, error) {
+	rec, ours, err := s.publicRouter().find(ctx, name)
 	if !ours {
 		return nil, err
 	}
@@ -38,11 +38,11 @@ func (n *Service) OwnRecord(ctx context.Context, name ipns.Name) ([]byte, error)
 // IsDirect reports whether the cluster's own record leads from an address straight to a CID, in
 // this peer's applied state. Only a change of a leased value or the record's expiry changes such a
 // target.
-func (n *Service) IsDirect(ctx context.Context, address string) bool {
+func (s *Service) IsDirect(ctx context.Context, address string) bool {
 	p, err := path.NewPathFromSegments(path.IPNSNamespace, address)
 	if err != nil {
 		return false
 	}
-	found, ours := (&nameSystem{Service: n}).resolveOwn(consensus.WithStale(ctx), p)
+	found, ours := (&nameSystem{Service: s}).resolveOwn(consensus.WithStale(ctx), p)
 	return ours && found.Err == nil && !found.Path.Mutable()
 }

@@ -31,21 +31,21 @@ const unknownNameTimeout = 2 * time.Second
 
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
 // it. The result includes every change acknowledged before the call, unless ctx is stale.
-func (n *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
-	err = n.catchUp(ctx, name)
+func (s *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
+	err = s.catchUp(ctx, name)
 	if ctx.Err() != nil {
 		return nil, false, ctx.Err()
 	}
 	if err != nil {
-		return nil, false, n.o.OnError(ctx, httperr.With(http.StatusServiceUnavailable,
+		return nil, false, s.o.OnError(ctx, httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("read record of a name: %w", err)))
 	}
 	for _, prefix := range []string{publishedPrefix, storedPrefix} {
-		value, err := n.appliedValue(ctx, prefix+name.String())
+		value, err := s.appliedValue(ctx, prefix+name.String())
 		if err != nil {
 			return nil, false, err
 		}
-		if value.Data != nil && n.validate(name, value.Data) == nil {
+		if value.Data != nil && s.validate(name, value.Data) == nil {
 			return value.Data, prefix == publishedPrefix, nil
 		}
 	}
@@ -53,8 +53,8 @@ func (n *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bo
 }
 
 // validate checks a record. Expiry follows the cluster's clock, not this machine's.
-func (n *Service) validate(name ipns.Name, raw []byte) error {
-	err := n.node.RecordValidator.Validate(string(name.RoutingKey()), raw)
+func (s *Service) validate(name ipns.Name, raw []byte) error {
+	err := s.node.RecordValidator.Validate(string(name.RoutingKey()), raw)
 	if err != nil && !errors.Is(err, ipns.ErrExpiredRecord) {
 		return err
 	}
@@ -63,7 +63,7 @@ func (n *Service) validate(name ipns.Name, raw []byte) error {
 		return err
 	}
 	end, err := rec.Validity()
-	if err == nil && n.o.Now().After(end) {
+	if err == nil && s.o.Now().After(end) {
 		err = ipns.ErrExpiredRecord
 	}
 	return err
@@ -71,25 +71,25 @@ func (n *Service) validate(name ipns.Name, raw []byte) error {
 
 // catchUp waits until this peer has applied everything that was acknowledged. For other publishers'
 // names the wait is best effort.
-func (n *Service) catchUp(ctx context.Context, name ipns.Name) error {
-	known, err := n.appliedValue(ctx, RecordKey(name))
+func (s *Service) catchUp(ctx context.Context, name ipns.Name) error {
+	known, err := s.appliedValue(ctx, RecordKey(name))
 	if err != nil {
 		return err
 	}
 	if known.Data != nil {
-		return n.o.Values.Barrier(ctx)
+		return s.o.Values.Barrier(ctx)
 	}
 	limited, cancel := context.WithTimeout(ctx, unknownNameTimeout)
 	defer cancel()
-	if n.o.Values.Barrier(limited) != nil {
+	if s.o.Values.Barrier(limited) != nil {
 		return ctx.Err()
 	}
 	return nil
 }
 
 // appliedValue returns a value from this peer's applied state. A missing value has no data.
-func (n *Service) appliedValue(ctx context.Context, key string) (pinset.Value, error) {
-	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
+func (s *Service) appliedValue(ctx context.Context, key string) (pinset.Value, error) {
+	value, err := s.o.Values.Value(consensus.WithStale(ctx), key)
 	if errors.Is(err, state.ErrNotFound) {
 		return pinset.Value{Key: key}, nil
 	}
@@ -101,31 +101,31 @@ func (n *Service) appliedValue(ctx context.Context, key string) (pinset.Value, e
 
 // set stores a record if the revision of the value matches. Otherwise the error is
 // consensus.ErrConflict.
-func (n *Service) set(ctx context.Context, key string, rec []byte, revision uint64) error {
-	return n.commit(ctx, pinset.SetValueOp(key, rec).IfRevision(revision))
+func (s *Service) set(ctx context.Context, key string, rec []byte, revision uint64) error {
+	return s.commit(ctx, pinset.SetValueOp(key, rec).IfRevision(revision))
 }
 
 // publish is like set, for a record that may change the target of one of the cluster's names. claim
 // records the owner of a new name.
-func (n *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
+func (s *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
 	claim ...pinset.Op) error {
 	ops := append(claim, pinset.SetValueOp(RecordKey(name), rec).IfRevision(revision))
 	to, err := valueOf(rec)
-	if err != nil || n.o.CommitRecord == nil {
-		return n.commit(ctx, ops...)
+	if err != nil || s.o.CommitRecord == nil {
+		return s.commit(ctx, ops...)
 	}
-	if err = n.o.CommitRecord(ctx, name, to, ops); err == nil ||
+	if err = s.o.CommitRecord(ctx, name, to, ops); err == nil ||
 		errors.Is(err, consensus.ErrConflict) {
 		return err
 	}
-	return n.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
+	return s.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
 }
 
 // Target returns the target of the cluster's record for a name, from this peer's applied state. The
 // revision is 0 if there is no record.
-func (n *Service) Target(ctx context.Context,
+func (s *Service) Target(ctx context.Context,
 	name ipns.Name) (to path.Path, revision uint64, err error) {
-	value, err := n.appliedValue(ctx, RecordKey(name))
+	value, err := s.appliedValue(ctx, RecordKey(name))
 	if err != nil || value.Data == nil {
 		return nil, 0, err
 	}
@@ -138,9 +138,9 @@ func (n *Service) Target(ctx context.Context,
 
 // Latest returns the target and the sequence number of the latest record of a name, from this
 // peer's applied state. The target is empty if there is no record.
-func (n *Service) Latest(ctx context.Context,
+func (s *Service) Latest(ctx context.Context,
 	name ipns.Name) (to string, sequence uint64, _ error) {
-	raw, _, err := n.latestRecord(ctx, name)
+	raw, _, err := s.latestRecord(ctx, name)
 	if raw == nil {
 		return "", 0, err
 	}
@@ -149,12 +149,12 @@ func (n *Service) Latest(ctx context.Context,
 
 // latestRecord returns the record that the next one of a name must outrank, or nil, and the
 // revision of the cluster's own record.
-func (n *Service) latestRecord(ctx context.Context, name ipns.Name) ([]byte, uint64, error) {
-	own, err := n.appliedValue(ctx, RecordKey(name))
+func (s *Service) latestRecord(ctx context.Context, name ipns.Name) ([]byte, uint64, error) {
+	own, err := s.appliedValue(ctx, RecordKey(name))
 	if err != nil {
 		return nil, 0, err
 	}
-	released, err := n.appliedValue(ctx, storedPrefix+name.String()) // from when the key was absent
+	released, err := s.appliedValue(ctx, storedPrefix+name.String()) // from when the key was absent
 	if err != nil {
 		return nil, 0, err
 	}
@@ -171,10 +171,10 @@ func valueOf(raw []byte) (path.Path, error) {
 }
 
 // commit makes all changes or none.
-func (n *Service) commit(ctx context.Context, ops ...pinset.Op) error {
-	done, err := n.o.Values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
+func (s *Service) commit(ctx context.Context, ops ...pinset.Op) error {
+	done, err := s.o.Values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 	if err != nil {
-		return n.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
+		return s.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
 	}
 	return done.Err()
 }
@@ -184,30 +184,30 @@ var errOlder = errors.New("can't replace a newer value with an older value")
 
 // put stores a client's record. It replaces a record that the cluster has published, or is stored
 // in the space for clients.
-func (n *Service) put(ctx context.Context, name ipns.Name, rec []byte) error {
-	_, ours, err := n.find(ctx, name)
+func (s *Service) put(ctx context.Context, name ipns.Name, rec []byte) error {
+	_, ours, err := s.find(ctx, name)
 	if err != nil {
 		return err
 	}
 	if ours {
-		return n.replace(ctx, publishedPrefix, name, rec)
+		return s.replace(ctx, publishedPrefix, name, rec)
 	}
-	return n.replace(ctx, storedPrefix, name, rec)
+	return s.replace(ctx, storedPrefix, name, rec)
 }
 
 // replace stores a record under a key prefix. Like the DHT it refuses invalid records, and
 // records older than the stored one.
-func (n *Service) replace(ctx context.Context, prefix string, name ipns.Name, rec []byte) error {
-	if err := n.validate(name, rec); err != nil {
+func (s *Service) replace(ctx context.Context, prefix string, name ipns.Name, rec []byte) error {
+	if err := s.validate(name, rec); err != nil {
 		return err
 	}
 	for {
-		old, err := n.appliedValue(ctx, prefix+name.String())
+		old, err := s.appliedValue(ctx, prefix+name.String())
 		if err != nil || bytes.Equal(old.Data, rec) {
 			return err
 		}
-		if old.Data != nil && n.validate(name, old.Data) == nil {
-			best, err := n.node.RecordValidator.Select(string(name.RoutingKey()), [][]byte{rec, old.Data})
+		if old.Data != nil && s.validate(name, old.Data) == nil {
+			best, err := s.node.RecordValidator.Select(string(name.RoutingKey()), [][]byte{rec, old.Data})
 			if err != nil {
 				return err
 			}
@@ -216,9 +216,9 @@ func (n *Service) replace(ctx context.Context, prefix string, name ipns.Name, re
 			}
 		}
 		if prefix == publishedPrefix {
-			err = n.publish(ctx, name, rec, old.Revision)
+			err = s.publish(ctx, name, rec, old.Revision)
 		} else {
-			err = n.set(ctx, old.Key, rec, old.Revision)
+			err = s.set(ctx, old.Key, rec, old.Revision)
 		}
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
@@ -227,15 +227,15 @@ func (n *Service) replace(ctx context.Context, prefix string, name ipns.Name, re
 }
 
 // Published lists the names with a valid record of the cluster, from this peer's applied state.
-func (n *Service) Published(ctx context.Context) ([]ipns.Name, error) {
-	values, err := n.o.Values.Values(consensus.WithStale(ctx), publishedPrefix)
+func (s *Service) Published(ctx context.Context) ([]ipns.Name, error) {
+	values, err := s.o.Values.Values(consensus.WithStale(ctx), publishedPrefix)
 	if err != nil {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
 	var names []ipns.Name
 	for _, value := range values {
 		name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, publishedPrefix))
-		if err == nil && n.validate(name, value.Data) == nil {
+		if err == nil && s.validate(name, value.Data) == nil {
 			names = append(names, name)
 		}
 	}

@@ -17,25 +17,25 @@ import (
 
 // RepublishTask returns the leader task that republishes the cluster's records once per period.
 // Period and lifetime are kubo's settings. Records expire without it.
-func (n *Service) RepublishTask() leadertask.Task {
-	return leadertask.Task{Name: "republish names", Every: n.period,
-		First: min(n.period, republisher.InitialRebroadcastDelay),
-		Do:    func(ctx context.Context) (bool, error) { return false, n.republish(ctx) }}
+func (s *Service) RepublishTask() leadertask.Task {
+	return leadertask.Task{Name: "republish names", Every: s.period,
+		First: min(s.period, republisher.InitialRebroadcastDelay),
+		Do:    func(ctx context.Context) (bool, error) { return false, s.republish(ctx) }}
 }
 
 // republish republishes every record of the cluster.
-func (n *Service) republish(ctx context.Context) error {
-	if err := n.o.Values.Barrier(ctx); err != nil {
+func (s *Service) republish(ctx context.Context) error {
+	if err := s.o.Values.Barrier(ctx); err != nil {
 		return err
 	}
 	var errs []error
-	keys, err := n.o.Keys.Readable(ctx, func(err error) { errs = append(errs, err) })
+	keys, err := s.o.Keys.Readable(ctx, func(err error) { errs = append(errs, err) })
 	if err != nil {
 		return err
 	}
 	allKeysRead := len(errs) == 0
 	for _, prefix := range []string{publishedPrefix, storedPrefix} {
-		values, err := n.o.Values.Values(ctx, prefix)
+		values, err := s.o.Values.Values(ctx, prefix)
 		if err != nil {
 			return fmt.Errorf("list names: %w", err)
 		}
@@ -46,9 +46,9 @@ func (n *Service) republish(ctx context.Context) error {
 			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, prefix))
 			switch {
 			case err == nil && prefix == publishedPrefix && keys[name].Private != nil:
-				err = n.renew(ctx, keys[name], value)
+				err = s.renew(ctx, keys[name], value)
 			case prefix == storedPrefix || allKeysRead: // otherwise its key may be unreadable
-				err = n.release(ctx, value)
+				err = s.release(ctx, value)
 			}
 			// On a conflict the record is newer, so nothing is left to do.
 			if err != nil && !errors.Is(err, consensus.ErrConflict) {
@@ -60,39 +60,39 @@ func (n *Service) republish(ctx context.Context) error {
 }
 
 // renew commits and publishes a record with the same value and sequence number and a later expiry.
-func (n *Service) renew(ctx context.Context, key keys.Key, value pinset.Value) error {
+func (s *Service) renew(ctx context.Context, key keys.Key, value pinset.Value) error {
 	old, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
 		return err
 	}
-	raw, err := n.extend(old, key.Private)
+	raw, err := s.extend(old, key.Private)
 	if err != nil {
 		return err
 	}
-	if err := n.set(ctx, value.Key, raw, value.Revision); err != nil {
+	if err := s.set(ctx, value.Key, raw, value.Revision); err != nil {
 		return err
 	}
-	if !n.hasExternalNodes(ctx) { // otherwise its delivery sends it
-		n.send(ctx, key.Name, raw)
+	if !s.hasExternalNodes(ctx) { // otherwise its delivery sends it
+		s.send(ctx, key.Name, raw)
 	}
 	return nil
 }
 
 // release removes an expired record whose key the cluster does not have. Until it expires, the
 // record moves to the space for clients, because others may have a newer one.
-func (n *Service) release(ctx context.Context, value pinset.Value) error {
+func (s *Service) release(ctx context.Context, value pinset.Value) error {
 	name, ours := strings.CutPrefix(value.Key, publishedPrefix)
 	gone := pinset.DelValueOp(value.Key).IfRevision(value.Revision)
 	rec, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
-		return n.commit(ctx, gone)
+		return s.commit(ctx, gone)
 	}
 	end, err := rec.Validity()
 	switch {
-	case err != nil || n.o.Now().After(end):
-		return n.commit(ctx, gone)
+	case err != nil || s.o.Now().After(end):
+		return s.commit(ctx, gone)
 	case ours:
-		return n.commit(ctx, gone, pinset.SetValueOp(storedPrefix+name, value.Data))
+		return s.commit(ctx, gone, pinset.SetValueOp(storedPrefix+name, value.Data))
 	}
 	return nil
 }

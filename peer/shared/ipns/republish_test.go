@@ -27,7 +27,7 @@ type fakeLeadership struct {
 	leads func() bool
 }
 
-func (o fakeLeadership) Leads() bool { return o.leads() }
+func (l fakeLeadership) Leads() bool { return l.leads() }
 
 func (fakeLeadership) Elected() (bool, <-chan struct{}) { return true, nil }
 
@@ -53,9 +53,9 @@ func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 }
 
 // quick shortens the republish period below the limit of the settings.
-func (n *Service) quick(lifetime time.Duration) *Service {
-	n.period, n.lifetime = 20*time.Millisecond, lifetime
-	return n
+func (s *Service) quick(lifetime time.Duration) *Service {
+	s.period, s.lifetime = 20*time.Millisecond, lifetime
+	return s
 }
 
 // The leader gives records a later end and changes nothing else. Other peers do not republish. A

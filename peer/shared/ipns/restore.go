@@ -47,12 +47,12 @@ type restoreRun struct {
 }
 
 // RestoreRules implements restore.RuleProvider.
-func (n *Service) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
-	before, err := n.o.Keys.Readable(ctx, func(error) {}) // a restore repairs damaged keys
+func (s *Service) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
+	before, err := s.o.Keys.Readable(ctx, func(error) {}) // a restore repairs damaged keys
 	if err != nil {
 		return restore.Rules{}, err
 	}
-	r := &restoreRun{Service: n, taken: from.Taken, report: from.Report, before: before,
+	r := &restoreRun{Service: s, taken: from.Taken, report: from.Report, before: before,
 		saved: make(map[ipns.Name][]byte), fresh: make(map[ipns.Name][]byte)}
 	return restore.Rules{Spaces: []string{space.IPNS, space.Record}, Decide: r.decide,
 		Finish: r.finish}, nil
@@ -177,13 +177,13 @@ func (r *restoreRun) outrank(key crypto.PrivKey, target string, saved, now []byt
 func addSequence(a, b uint64) uint64 { return max(a, a+b) }
 
 // announceAll is Announce for many records. It returns when they are sent.
-func (n *Service) announceAll(records map[ipns.Name][]byte) {
+func (s *Service) announceAll(records map[ipns.Name][]byte) {
 	var g errgroup.Group
 	g.SetLimit(announceWorkers)
 	for name, raw := range records {
 		g.Go(func() error {
-			if n.ctx.Err() == nil {
-				n.send(n.ctx, name, raw)
+			if s.ctx.Err() == nil {
+				s.send(s.ctx, name, raw)
 			}
 			return nil
 		})

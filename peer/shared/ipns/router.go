@@ -20,7 +20,7 @@ type router struct {
 	public  bool // for gateway clients, whose new records go only to the network
 }
 
-func (n *Service) publicRouter() *router { return &router{n.o.Node.Routing, n, true} }
+func (s *Service) publicRouter() *router { return &router{s.o.Node.Routing, s, true} }
 
 // nameOf returns the name in a key of a value store.
 func nameOf(key string) (ipns.Name, bool) {
@@ -98,8 +98,8 @@ func (r *router) SearchValue(ctx context.Context, key string,
 }
 
 // supersedes reports whether a record is better than an old one.
-func (n *Service) supersedes(key string, rec, old []byte) bool {
-	best, err := n.node.RecordValidator.Select(key, [][]byte{old, rec})
+func (s *Service) supersedes(key string, rec, old []byte) bool {
+	best, err := s.node.RecordValidator.Select(key, [][]byte{old, rec})
 	return err == nil && best == 1 && !bytes.Equal(rec, old)
 }
 

@@ -72,31 +72,31 @@ func New(o Options) (*Service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of names: %w", err)
 	}
-	n := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
+	s := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
 		lifetime: republisher.DefaultRecordLifetime}
-	n.siteCache, err = lru.New[string, records.Record[keys.Site]](siteCacheSize)
+	s.siteCache, err = lru.New[string, records.Record[keys.Site]](siteCacheSize)
 	if err != nil {
 		return nil, err
 	}
-	n.links.running = make(map[string]*dnsLookup)
-	n.links.results, err = lru.New[string, dnsResult](dnsCacheSize)
+	s.links.running = make(map[string]*dnsLookup)
+	s.links.results, err = lru.New[string, dnsResult](dnsCacheSize)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(override(&n.period, "Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod),
-		override(&n.lifetime, "Ipns.RecordLifetime", conf.Ipns.RecordLifetime)); err != nil {
+	if err := cmp.Or(override(&s.period, "Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod),
+		override(&s.lifetime, "Ipns.RecordLifetime", conf.Ipns.RecordLifetime)); err != nil {
 		return nil, err
 	}
-	n.node.Routing = &router{ProvideManyRouter: o.Node.Routing, service: n}
-	n.node.Repo = namedRepo{o.Node.Repo, n}
-	upstream, err := upstreamNames(conf, n.node)
+	s.node.Routing = &router{ProvideManyRouter: o.Node.Routing, service: s}
+	s.node.Repo = namedRepo{o.Node.Repo, s}
+	upstream, err := upstreamNames(conf, s.node)
 	if err != nil {
 		return nil, err
 	}
-	n.upstream = upstream
-	n.node.Namesys = &nameSystem{Service: n, upstream: upstream}
-	n.ctx, n.cancel = context.WithCancel(context.Background())
-	return n, nil
+	s.upstream = upstream
+	s.node.Namesys = &nameSystem{Service: s, upstream: upstream}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s, nil
 }
 
 // override replaces a duration with one of kubo's settings, unless that is empty or not positive.
@@ -112,36 +112,36 @@ func override(d *time.Duration, setting, text string) error {
 }
 
 // Close cancels the running announcements and lookups.
-func (n *Service) Close() error {
-	n.cancel()
-	n.background.Close()
+func (s *Service) Close() error {
+	s.cancel()
+	s.background.Close()
 	return nil
 }
 
 // Node returns a copy of the node for commands, which resolves and publishes with the
 // cluster. It shares everything else with the node.
-func (n *Service) Node() *core.IpfsNode { return n.node }
+func (s *Service) Node() *core.IpfsNode { return s.node }
 
 // PublicNode is Node for gateway clients. It resolves names as PublicNameSystem does. Records that
 // gateway clients store with its routing go only to the network.
-func (n *Service) PublicNode() *core.IpfsNode {
-	public := ipfs.CopyNode(n.node)
-	public.Routing = n.publicRouter()
-	public.Namesys = n.PublicNameSystem(n.upstream)
+func (s *Service) PublicNode() *core.IpfsNode {
+	public := ipfs.CopyNode(s.node)
+	public.Routing = s.publicRouter()
+	public.Namesys = s.PublicNameSystem(s.upstream)
 	return public
 }
 
 // PublicNameSystem returns a name system for gateway clients. It resolves the cluster's names under
 // the lease, and without a leader as this peer last knew them. It resolves other names with
 // upstream, and DNSLinks as this peer last knew them while DNS fails.
-func (n *Service) PublicNameSystem(upstream namesys.NameSystem) namesys.NameSystem {
-	return &nameSystem{Service: n, upstream: upstream, public: true}
+func (s *Service) PublicNameSystem(upstream namesys.NameSystem) namesys.NameSystem {
+	return &nameSystem{Service: s, upstream: upstream, public: true}
 }
 
 // Uncached returns the node's name system without its cache of other publishers' names.
-func (n *Service) Uncached() (namesys.NameSystem, error) {
-	upstream, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
-	return &nameSystem{Service: n, upstream: upstream}, err
+func (s *Service) Uncached() (namesys.NameSystem, error) {
+	upstream, err := kubonode.Namesys(0, 0)(s.node.Routing, s.node.DNSResolver, s.node.Repo)
+	return &nameSystem{Service: s, upstream: upstream}, err
 }
 
 // upstreamNames is kubo's name system with its cache, for names of other publishers.

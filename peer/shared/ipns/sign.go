@@ -25,8 +25,8 @@ const (
 
 // PublishOp returns the operation that publishes a path under a key. After the commit, the caller
 // passes the operation's data to Announce.
-func (n *Service) PublishOp(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
-	last, revision, err := n.latestRecord(ctx, key.Name)
+func (s *Service) PublishOp(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
+	last, revision, err := s.latestRecord(ctx, key.Name)
 	if err != nil {
 		return pinset.Op{}, err
 	}
@@ -34,20 +34,20 @@ func (n *Service) PublishOp(ctx context.Context, key keys.Key, to path.Path) (pi
 	if last != nil {
 		sequence = sequenceOf(last) + 1
 	}
-	raw, err := sign(key.Private, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
+	raw, err := sign(key.Private, to, sequence, s.o.Now().Add(s.lifetime), siteTTL)
 	return pinset.SetValueOp(RecordKey(key.Name), raw).IfRevision(revision), err
 }
 
 // Adopt publishes and announces the record of another node, with its sequence number and a new
 // expiry. known reports that the cluster has this version or a later one. A dry run changes
 // nothing.
-func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey, old *ipns.Record,
+func (s *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey, old *ipns.Record,
 	dry bool) (known bool, err error) {
-	raw, err := n.extend(old, key)
+	raw, err := s.extend(old, key)
 	if err != nil {
 		return false, err
 	}
-	here, err := n.appliedValue(ctx, RecordKey(name))
+	here, err := s.appliedValue(ctx, RecordKey(name))
 	if err != nil {
 		return false, err
 	}
@@ -60,20 +60,20 @@ func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey,
 	if dry {
 		return false, nil
 	}
-	if err = n.replace(ctx, publishedPrefix, name, raw); err == nil {
-		n.Announce(name, raw)
+	if err = s.replace(ctx, publishedPrefix, name, raw); err == nil {
+		s.Announce(name, raw)
 	}
 	return false, err
 }
 
 // extend signs a copy of a record, valid for at least one lifetime from now.
-func (n *Service) extend(old *ipns.Record, key crypto.PrivKey) ([]byte, error) {
+func (s *Service) extend(old *ipns.Record, key crypto.PrivKey) ([]byte, error) {
 	target, badTarget := old.Value()
 	sequence, err := old.Sequence()
 	if err = cmp.Or(badTarget, err); err != nil {
 		return nil, err
 	}
-	end := n.o.Now().Add(n.lifetime)
+	end := s.o.Now().Add(s.lifetime)
 	if was, err := old.Validity(); err == nil && was.After(end) {
 		end = was
 	}
@@ -99,12 +99,12 @@ func sign(key crypto.PrivKey, to path.Path, sequence uint64, end time.Time,
 
 // Announce sends a committed record to the IPFS network once, in the background. The leader
 // retries, see DeliveryTask.
-func (n *Service) Announce(name ipns.Name, raw []byte) {
-	n.background.Go(func() { n.send(n.ctx, name, raw) })
+func (s *Service) Announce(name ipns.Name, raw []byte) {
+	s.background.Go(func() { s.send(s.ctx, name, raw) })
 }
 
 // send gives a record to all of the node's routers. They do not report whether it has arrived.
-func (n *Service) send(ctx context.Context, name ipns.Name, raw []byte) {
+func (s *Service) send(ctx context.Context, name ipns.Name, raw []byte) {
 	limited, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	var key crypto.PubKey
@@ -113,9 +113,9 @@ func (n *Service) send(ctx context.Context, name ipns.Name, raw []byte) {
 		key, err = ipns.ExtractPublicKey(rec, name)
 	}
 	if err == nil {
-		err = namesys.PublishIPNSRecord(limited, n.o.Node.Routing, key, rec)
+		err = namesys.PublishIPNSRecord(limited, s.o.Node.Routing, key, rec)
 	}
 	if err != nil && ctx.Err() == nil {
-		n.o.Logger.Debug("could not announce a name", "name", name, "error", err)
+		s.o.Logger.Debug("could not announce a name", "name", name, "error", err)
 	}
 }

@@ -13,11 +13,11 @@ import (
 // ForRename returns the keystore for a command that renames a key. Such a command makes three
 // calls: it removes the key with the new name, stores the key under the new name, and removes the
 // old name. The last call commits all three in one step.
-func (r Keyring) ForRename() Keyring {
-	if v, ok := r.Keystore.(view); ok {
-		r.Keystore = &renameView{view: v}
+func (k Keyring) ForRename() Keyring {
+	if v, ok := k.Keystore.(view); ok {
+		k.Keystore = &renameView{view: v}
 	}
-	return r
+	return k
 }
 
 // renameView is a view that delays changes until the old name is removed.

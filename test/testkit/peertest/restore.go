@@ -56,7 +56,7 @@ func (*RepairProbe) Kind() pins.Kind {
 }
 
 // Roots implements pins.Resource.
-func (u *RepairProbe) Roots(context.Context, func(pins.Root) error) error {
-	u.OnRepair()
+func (p *RepairProbe) Roots(context.Context, func(pins.Root) error) error {
+	p.OnRepair()
 	return nil
 }

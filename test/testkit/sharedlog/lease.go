@@ -32,40 +32,40 @@ func (m *Member) AgeLease(by time.Duration) { m.clockOffset.Add(int64(by)) }
 // leaseCluster implements lease.Cluster.
 type leaseCluster struct{ *Member }
 
-func (m leaseCluster) WaitApplied(ctx context.Context, index uint64) error {
-	return m.machine.WaitApplied(ctx, index)
+func (c leaseCluster) WaitApplied(ctx context.Context, index uint64) error {
+	return c.machine.WaitApplied(ctx, index)
 }
 
-func (m leaseCluster) LastLeased() uint64 { return m.machine.LastLeased() }
+func (c leaseCluster) LastLeased() uint64 { return c.machine.LastLeased() }
 
-func (m leaseCluster) HasLeader() bool { return !m.IsCut() }
+func (c leaseCluster) HasLeader() bool { return !c.IsCut() }
 
-func (m leaseCluster) members() []*Member {
-	m.log.mu.Lock()
-	defer m.log.mu.Unlock()
-	return slices.Clone(m.log.members)
+func (c leaseCluster) members() []*Member {
+	c.log.mu.Lock()
+	defer c.log.mu.Unlock()
+	return slices.Clone(c.log.members)
 }
 
-func (m leaseCluster) Others() (ids []peer.ID) {
-	for _, other := range m.members() {
-		if other != m.Member {
+func (c leaseCluster) Others() (ids []peer.ID) {
+	for _, other := range c.members() {
+		if other != c.Member {
 			ids = append(ids, other.id)
 		}
 	}
 	return ids
 }
 
-func (m leaseCluster) Connected(member peer.ID) bool {
-	return slices.ContainsFunc(m.members(),
+func (c leaseCluster) Connected(member peer.ID) bool {
+	return slices.ContainsFunc(c.members(),
 		func(other *Member) bool { return other.id == member && !other.IsCut() })
 }
 
-func (m leaseCluster) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
-	return m.log.grants.Remaining(1, members), nil
+func (c leaseCluster) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
+	return c.log.grants.Remaining(1, members), nil
 }
 
-func (m leaseCluster) Confirm(ctx context.Context, member peer.ID, index uint64) error {
-	for _, other := range m.members() {
+func (c leaseCluster) Confirm(ctx context.Context, member peer.ID, index uint64) error {
+	for _, other := range c.members() {
 		if other.id == member && !other.IsCut() {
 			return other.lease.Confirm(ctx, index)
 		}

@@ -199,11 +199,11 @@ func (h *Host) Peerstore() peerstore.Peerstore { return hostPeerstore{h: h} }
 
 // SupportsProtocols implements peerstore.Peerstore. Changes of another host's handlers are visible
 // at once.
-func (s hostPeerstore) SupportsProtocols(id peer.ID,
+func (h hostPeerstore) SupportsProtocols(id peer.ID,
 	protocols ...protocol.ID) ([]protocol.ID, error) {
-	s.h.net.mu.Lock()
-	other := s.h.net.hosts[id]
-	s.h.net.mu.Unlock()
+	h.h.net.mu.Lock()
+	other := h.h.net.hosts[id]
+	h.h.net.mu.Unlock()
 	var handled []protocol.ID
 	for _, p := range protocols {
 		if other != nil && other.handler(p) != nil {
