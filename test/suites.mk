@@ -56,8 +56,8 @@ TEST_RACE := CGO_ENABLED=1 $(TEST) $(RACE) -short -skip ^TestContract
 with_race_peers = rm -f bin/race/report.*; \
 	export BUILT_PROGRAMS=race/underlay GORACE=log_path=$(CURDIR)/bin/race/report; \
 	$(1); status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
-race-units: race-mod
-	$(TEST_RACE) $(UNITS)
+race-units: race-program
+	$(call with_race_peers,$(TEST_RACE) $(UNITS))
 race-peers: race-program
 	$(call with_race_peers,$(TEST) -count 1 -run '$(EVERY_API)|Add|Pin|Copies' -skip '$(CLIENTS)' ./test/itest && \
 		$(TEST) -count 1 -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK))

@@ -131,8 +131,8 @@ func compile(dir, pkg, out string, flags ...string) error {
 	args := append([]string{"build", "-trimpath", "-ldflags", "-s -w", "-o", out}, flags...)
 	cmd := exec.Command("go", append(args, pkg)...)
 	cmd.Dir = dir
-	cmd.Env = append([]string{"CGO_ENABLED=0"}, os.Environ()...) // `make race` sets it to 1
-	if pkg == servicePkg || pkg == followPkg {                   // they share most packages
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // `make race` sets it to 1
+	if pkg == servicePkg || pkg == followPkg {      // they share most packages
 		// Later versions of net/http cancel uploads that the service answers before it has read them.
 		cmd.Env = append(cmd.Env, "GOTOOLCHAIN=go1.26.8")
 	}
