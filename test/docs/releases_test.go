@@ -16,9 +16,11 @@ var oldRelease = regexp.MustCompile(`(?i)\b(?:earlier|older|old|previous)\s+rele
 	`(\s+(?:%|[mµ]?s\b|[KMG]i?B|times|seconds|to\s+\d))?`)
 
 // TestOldReleases checks that the manual describes only this release, except for the pages on
-// upgrades and formats. The benchmarks name the release that they have measured.
+// upgrades and formats. The benchmarks name the release that they have measured, and the help
+// of "underlay upgrade" speaks of the previous release.
 func TestOldReleases(t *testing.T) {
-	exempt := []string{"docs/operate/upgrade.md", "docs/reference/formats.md", "docs/benchmarks.md"}
+	exempt := []string{"docs/operate/upgrade.md", "docs/reference/formats.md", "docs/benchmarks.md",
+		"docs/reference/commands.md"}
 	for _, page := range sources(t) {
 		inManual := page == "README.md" || strings.HasPrefix(page, "docs/")
 		if !inManual || filepath.Ext(page) != ".md" || slices.Contains(exempt, page) {
