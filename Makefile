@@ -35,6 +35,11 @@ race: race-units race-peers ## run the unit tests and real peers with the race d
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)
 	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-disks fault-lines fault-outside fault-network fault-shapes fault-week fault-consensus fault-fuzz
 
+docs: ## build the manual as a searchable website in bin/docs (needs MkDocs)
+	@command -v mkdocs >/dev/null || { echo "install MkDocs: apt-get install mkdocs, or brew install mkdocs"; exit 1; }
+	@mkdocs build
+	@echo "To read it at http://127.0.0.1:8000/, run: python3 -m http.server --bind 127.0.0.1 --directory bin/docs"
+
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')
 

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/docs"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/stock"
 	"github.com/underlay/underlay/test/testkit"
@@ -24,7 +25,7 @@ import (
 const (
 	siteLabel  = "manual"
 	siteDomain = "manual.example.test"
-	sitePage   = "/start/"
+	sitePage   = "/docs/start/"
 )
 
 func websiteCells() []gatewayCell {
@@ -71,17 +72,7 @@ type builtSite struct {
 // buildManual builds the website, or skips the benchmark if MkDocs is not installed.
 func buildManual(b *testing.B) builtSite {
 	b.Helper()
-	if _, err := exec.LookPath("mkdocs"); err != nil {
-		b.Skip("needs MkDocs (Debian: apt-get install mkdocs)")
-	}
-	docs, err := filepath.Abs("../docs")
-	testkit.Must(b, err)
-	project := b.TempDir()
-	conf := filepath.Join(project, "mkdocs.yml")
-	testkit.Must(b,
-		os.WriteFile(conf, fmt.Appendf(nil, "site_name: underlay\ndocs_dir: %q\n", docs), 0o600))
-	run(b, "mkdocs", "build", "--quiet", "--config-file", conf)
-	s := builtSite{dir: filepath.Join(project, "site"), plain: make(map[string][]byte),
+	s := builtSite{dir: docs.BuildSite(b, ".."), plain: make(map[string][]byte),
 		zipped: make(map[string][]byte)}
 	s.add(b, sitePage)
 	assets := regexp.MustCompile(`(?:href|src)="(\.\./[^"]+\.(?:css|js))"`)

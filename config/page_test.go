@@ -54,7 +54,7 @@ func settingsTables() string {
 			mark = " *"
 		}
 		mark += map[agreement]string{allMembers: " =", allButEdges: " (=)"}[s.agreement]
-		doc := pages.ReplaceAllString(s.Doc, "[$2](../$1$2.md)")
+		doc := pages.ReplaceAllString(strings.ReplaceAll(s.Doc, "*", `\*`), "[$2](../$1$2.md)")
 		fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", s.Path, mark, kindOfSetting(s), def, doc)
 	}
 	return b.String()

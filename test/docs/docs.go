@@ -1,6 +1,6 @@
 // Package docs checks the documentation. Its tests check links and examples of settings. Tests of
-// other packages use Generated for pages with generated tables, and Page to run the commands of
-// a page.
+// other packages use Generated for pages with generated tables, Page to run the commands of a
+// page, and BuildSite for the manual as a website.
 package docs
 
 import (
