@@ -178,6 +178,7 @@ func (c *Consensus) startRaft() error {
 	c.stores.log.Arm()
 	c.raft, c.guard = r, transport
 	transport.serve(r)
+	transport.serving.Go(func() { c.streams.releaseDeadStreams(transport.NetworkTransport) })
 	c.leaders = watchLeader(r, c.disk.isHung, &c.opts, c.life.closing)
 	c.createParts()
 	if len(c.RaftConfig.servers()) > 1 && slices.Equal(c.RaftConfig.Voters(), []peer.ID{c.id}) {

@@ -43,6 +43,7 @@ type streamLayer struct {
 	open         map[*conn]struct{}
 	handlers     sync.WaitGroup  // incoming conns that raft has not closed yet
 	connected    syncs.Broadcast // signalled when any peer connects
+	connLost     syncs.Broadcast // signalled when a connection to any peer closes
 }
 
 var _ raft.StreamLayer = (*streamLayer)(nil)
@@ -55,9 +56,10 @@ func newStreamLayer(h host.Host) *streamLayer {
 		open:     make(map[*conn]struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.notifiee = &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) {
-		s.connected.Wake()
-	}}
+	s.notifiee = &network.NotifyBundle{
+		ConnectedF:    func(network.Network, network.Conn) { s.connected.Wake() },
+		DisconnectedF: func(network.Network, network.Conn) { s.connLost.Wake() },
+	}
 	h.Network().Notify(s.notifiee)
 	h.SetStreamHandler(raftProtocol, s.handle)
 	return s
@@ -177,6 +179,38 @@ func (s *streamLayer) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-ch
 		}
 		connected = s.connected.Next()
 	}
+}
+
+// releaseDeadStreams removes the streams of closed connections from t's pool, until disconnect.
+//
+// Upstream: NetworkTransport releases a pooled stream, and its buffer of 256 KiB, only when a call
+// on that stream fails. Nothing calls a former member, and CloseStreams would end the streams of
+// all members. Each dead stream therefore gets an empty pre-vote, which no peer would act on.
+func (s *streamLayer) releaseDeadStreams(t *raft.NetworkTransport) {
+	for {
+		connLost := s.connLost.Next()
+		for _, id := range s.peersOfDeadStreams() {
+			_ = t.RequestPreVote(raft.ServerID(id.String()), raft.ServerAddress(id.String()),
+				new(raft.RequestPreVoteRequest), new(raft.RequestPreVoteResponse)) // meant to fail
+		}
+		select {
+		case <-connLost:
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+// peersOfDeadStreams lists a peer once for each outgoing stream whose connection is closed.
+func (s *streamLayer) peersOfDeadStreams() (ids []peer.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.open {
+		if !c.incoming && c.Conn().IsClosed() {
+			ids = append(ids, c.Conn().RemotePeer())
+		}
+	}
+	return ids
 }
 
 // disconnect resets every stream, refuses new ones and waits until raft has closed the incoming
