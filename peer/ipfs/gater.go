@@ -37,9 +37,10 @@ type nodeGater struct {
 	refusesPublic           bool
 }
 
-// install returns a host with this gater around kubo's.
+// install returns a host with this gater around kubo's. The host dials members with a memberTCP.
 func (g *nodeGater) install(build libp2p.HostOption) libp2p.HostOption {
 	return func(id peer.ID, known peerstore.Peerstore, all ...golibp2p.Option) (host.Host, error) {
+		all = append(all, dialMembersFromEphemeralPorts(g.isMember))
 		return build(id, known, append(all, func(c *golibp2p.Config) error {
 			g.ConnectionGater, c.ConnectionGater = c.ConnectionGater, g
 			if len(c.PSK) > 0 { // every node with the swarm.key belongs to the private network

@@ -19,12 +19,11 @@ const closedDead = "closing a dead connection"
 
 // startBehind starts two founders, and a third peer behind an uplink. Their nodes listen only on
 // the given transport.
-func startBehind(t *testing.T, third uplink, transport string, env ...string) *netCluster {
+func startBehind(t *testing.T, third uplink, transport string) *netCluster {
 	skipUnlessLong(t)
 	t.Parallel()
 	c := prepareOn(t, 2, uplink{}, uplink{}, third)
 	for i, p := range c.Peers {
-		p.env = append(p.env, env...)
 		changeSettings(t, p, func(s map[string]any) {
 			set(s, "ipfs", "Addresses", map[string]any{"Swarm": []string{"/ip4/0.0.0.0/" + transport}})
 		})
@@ -65,25 +64,22 @@ func (c *Cluster) awaitNodePings() {
 	})
 }
 
-// The limits of docs/operate/networks.md. peer/members/DESIGN.md explains the longer one.
-const recoveryLimit, reusedPortsLimit = 10 * time.Second, 25 * time.Second
+// recoveryLimit is the promise of docs/operate/networks.md.
+const recoveryLimit = 10 * time.Second
 
 func TestDeadConnectionsAreReplaced(t *testing.T) {
-	home, newPorts := uplink{router: homeRouter}, []string{"LIBP2P_TCP_REUSEPORT=false"}
+	home := uplink{router: homeRouter}
 	for name, row := range map[string]struct {
 		third     uplink
 		transport string
-		env       []string
-		limit     time.Duration
 	}{
-		"TCP":                  {uplink{}, overTCP, nil, reusedPortsLimit},
-		"TCP, new ports":       {uplink{}, overTCP, newPorts, recoveryLimit},
-		"QUIC":                 {uplink{}, overQUIC, nil, recoveryLimit},
-		"TCP, one side dials":  {home, overTCP, nil, reusedPortsLimit},
-		"QUIC, one side dials": {home, overQUIC, nil, recoveryLimit},
+		"TCP":                  {uplink{}, overTCP},
+		"QUIC":                 {uplink{}, overQUIC},
+		"TCP, one side dials":  {home, overTCP},
+		"QUIC, one side dials": {home, overQUIC},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startBehind(t, row.third, row.transport, row.env...)
+			c := startBehind(t, row.third, row.transport)
 			for event, strike := range map[string]func(){
 				"all forgotten":           func() { c.net.forget("") },
 				"nodes forgotten":         func() { c.net.forget("ct original proto-dst 4001") },
@@ -91,16 +87,16 @@ func TestDeadConnectionsAreReplaced(t *testing.T) {
 				"new address":             c.net.hosts[2].changeAddress,
 			} {
 				strike()
-				c.expectRecovery(event, row.limit)
+				c.expectRecovery(event)
 			}
 		})
 	}
 }
 
-// expectRecovery checks that all peers take adds, and all nodes answer, within the limit.
-func (c *Cluster) expectRecovery(event string, limit time.Duration) {
+// expectRecovery checks that all peers take adds, and all nodes answer, within recoveryLimit.
+func (c *Cluster) expectRecovery(event string) {
 	c.t.Helper()
-	defer c.expectWithin(event+": recovery", time.Now(), TimeLimit(limit))
+	defer c.expectWithin(event+": recovery", time.Now(), TimeLimit(recoveryLimit))
 	for _, p := range c.Peers {
 		Eventually(c.t, time.Minute, func() error {
 			_, err := p.Add(testkit.RandomBytes(300<<10), "")
