@@ -1,29 +1,37 @@
 package itest
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
 	// fineProfile makes a peer's heap profile exact to about a MiB.
 	fineProfile = "GODEBUG=memprofilerate=32768"
 	// knownGrowth matches the functions whose memory grows during a run: Pebble's memtables and
-	// caches, a block of zeros that bitswap allocates once, and raft's connections to former members
-	// (see the known limits in consensus/DESIGN.md).
-	knownGrowth = `pebble.*/manual\.New|bitswapserver\.New\.func|NetworkTransport\)\.getConn$`
+	// caches, and a block of zeros that bitswap allocates once.
+	knownGrowth = `pebble.*/manual\.New|bitswapserver\.New\.func`
 	// memoryCeiling, in MiB, has room for the 80 MiB of the databases, and for garbage.
 	memoryCeiling = 256
+	// growthLimit is the percentage by which a resource may grow from the first round to the last. A
+	// heap of 15 MiB includes up to 3 MiB for raft's streams, which open as the lead moves.
+	growthLimit = 25
 )
 
-// resources is one measurement of a peer. Sizes are in MiB.
+// resources is one measurement of a peer. Sizes are in KiB.
 type resources struct {
 	memory      int // anonymous, with garbage
 	known       int // live, of knownGrowth
@@ -48,13 +56,14 @@ func resourcesOf(t *testing.T, p *Peer) resources {
 	}
 	profile("heap?gc=1") // a sync.Pool keeps its buffers for one collection
 	heap, known := splitHeap(t, profile("heap?gc=1"))
-	return resources{memory: memory["anonymous"] >> 10, known: known, heap: heap,
+	return resources{memory: memory["anonymous"], known: known, heap: heap,
 		goroutines: numberAfter(t, profile("goroutine?debug=1"), "total "), descriptors: len(open)}
 }
 
-// splitHeap returns the live MiB of a heap profile outside and inside knownGrowth.
+// splitHeap returns the live KiB of a heap profile outside and inside knownGrowth. The flag
+// -artifacts of go test keeps the profile.
 func splitHeap(t *testing.T, profile []byte) (outside, inside int) {
-	file := filepath.Join(t.TempDir(), "heap.pprof")
+	file := filepath.Join(t.ArtifactDir(), time.Now().Format("heap-150405.000.pprof"))
 	if err := os.WriteFile(file, profile, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +73,7 @@ func splitHeap(t *testing.T, profile []byte) (outside, inside int) {
 		t.Fatalf("read a heap profile: %v: %s", err, report)
 	}
 	inside = numberAfter(t, report, "accounting for ")
-	return (numberAfter(t, report, "% of ") - inside) >> 20, inside >> 20
+	return (numberAfter(t, report, "% of ") - inside) >> 10, inside >> 10
 }
 
 func numberAfter(t *testing.T, report []byte, label string) (n int) {
@@ -75,23 +84,91 @@ func numberAfter(t *testing.T, report []byte, label string) (n int) {
 	return n
 }
 
-// checkFlat compares the lowest use in the last third with the highest in the first. Open packs
-// grow a little with the content. The databases take longer than a run to fill their memory, so
-// the total has only a ceiling.
-func checkFlat(t *testing.T, used []resources) {
-	third := max(1, len(used)/3)
+// findLeaks logs the trend of each resource, and returns an error if one exceeds growthLimit. The
+// databases take longer than a run to fill their memory, so the total has only a ceiling.
+func findLeaks(t *testing.T, used []resources) error {
+	var leaks []error
 	for name, of := range map[string]func(resources) int{
-		"the heap":    func(u resources) int { return u.heap },
+		"KiB of heap": func(u resources) int { return u.heap },
 		"goroutines":  func(u resources) int { return u.goroutines },
 		"descriptors": func(u resources) int { return u.descriptors },
 	} {
-		order := func(a, b resources) int { return of(a) - of(b) }
-		first := of(slices.MaxFunc(used[:third], order))
-		if last := of(slices.MinFunc(used[len(used)-third:], order)); last > first*5/4 {
-			t.Errorf("%s grew from %d to %d", name, first, last)
+		var values []float64
+		for _, u := range used {
+			values = append(values, float64(of(u)))
+		}
+		first, last := trend(values)
+		growth := 100 * (last - first) / first
+		report := fmt.Sprintf("%s: the trend goes from %.0f to %.0f, by %+.1f%% (limit %d%%), in %.0f",
+			name, first, last, growth, growthLimit, values)
+		t.Log(report)
+		if growth > growthLimit {
+			leaks = append(leaks, errors.New(report))
 		}
 	}
-	if last := used[len(used)-1].memory; last > memoryCeiling {
-		t.Errorf("the peer uses %d MiB, want at most %d", last, memoryCeiling)
+	memory := used[len(used)-1].memory >> 10
+	t.Logf("MiB of memory: %d at the end (limit %d)", memory, memoryCeiling)
+	if memory > memoryCeiling {
+		leaks = append(leaks, fmt.Errorf("the peer uses %d MiB, want at most %d", memory, memoryCeiling))
 	}
+	return errors.Join(leaks...)
+}
+
+// trend fits a line to the values, and returns its two ends. The line's slope is the median of the
+// slopes between all pairs (Theil and Sen's estimator), so a few outliers do not tilt it.
+func trend(values []float64) (first, last float64) {
+	var slopes, intercepts []float64
+	for i := range values {
+		for j := range i {
+			slopes = append(slopes, (values[i]-values[j])/float64(i-j))
+		}
+	}
+	slope := medianOrZero(slopes)
+	for i, v := range values {
+		intercepts = append(intercepts, v-slope*float64(i))
+	}
+	first = medianOrZero(intercepts)
+	return first, first + slope*float64(len(values)-1)
+}
+
+func medianOrZero(values []float64) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}
+
+// The profiles are those of this process, so the test must not run in parallel with others.
+func TestLeakCheckFindsAPlantedLeak(t *testing.T) {
+	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
+	runtime.MemProfileRate = 32768 // as in fineProfile
+	for name, row := range map[string]struct {
+		heapMiB []int // in each round
+		leaks   bool
+	}{
+		"doubling":        {[]int{30, 36, 42, 48, 54, 60}, true},
+		"a third more":    {[]int{30, 32, 34, 36, 38, 40}, true},
+		"flat":            {[]int{30, 30, 30, 30, 30, 30}, false},
+		"a peak, no leak": {[]int{30, 32, 30, 32, 30, 60}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var used []resources
+			for _, size := range row.heapMiB {
+				used = append(used, resourcesWith(t, make([]byte, size<<20)))
+			}
+			if err := findLeaks(t, used); (err != nil) != row.leaks {
+				t.Errorf("the check returns %v, want a leak: %t", err, row.leaks)
+			}
+		})
+	}
+}
+
+// resourcesWith measures the heap of this process while planted is live.
+func resourcesWith(t *testing.T, planted []byte) resources {
+	defer runtime.KeepAlive(planted)
+	runtime.GC()
+	var profile bytes.Buffer
+	testkit.Must(t, pprof.WriteHeapProfile(&profile))
+	heap, known := splitHeap(t, profile.Bytes())
+	return resources{heap: heap, known: known, goroutines: 1, descriptors: 1}
 }

@@ -36,7 +36,9 @@ func TestFaultsFromOutside(t *testing.T) {
 		used = append(used, resourcesOf(t, h.survivor()))
 		t.Logf("%s uses %+v", h.survivor().Name, used[len(used)-1])
 	}
-	checkFlat(t, used)
+	if err := findLeaks(t, used); err != nil {
+		t.Errorf("%s leaks: %v", h.survivor().Name, err)
+	}
 	h.restoreAll()
 	for _, p := range h.Peers {
 		Eventually(t, time.Minute, func() error { return p.hasAll(h.files) })
