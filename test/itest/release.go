@@ -46,7 +46,7 @@ func releaseProgram(t testing.TB, release string) string {
 			commit, dir).CombinedOutput(); err != nil {
 			return fmt.Errorf("check out %s: %w: %s", commit, err, msg)
 		}
-		return compile(dir, underlayPkg, out)
+		return compile(dir, "./cmd/underlay", out) // the module may have had another path
 	})
 	if err != nil {
 		t.Fatalf("build release %s: %v", release, err)
