@@ -70,4 +70,4 @@ vet-platforms: ## vet everything, with the tests, for macOS and Linux on arm64
 vulncheck: ## look for known vulnerabilities in what is linked (VULNDB=file:///DIR for a copy of the database)
 	cd internal/tools && go build -o ../../bin/govulncheck golang.org/x/vuln/cmd/govulncheck
 	go build -o bin/underlay-symbols ./cmd/underlay
-	bin/govulncheck -db $(VULNDB) -mode binary bin/underlay-symbols
+	internal/tools/vulncheck.sh bin/govulncheck -db $(VULNDB) -mode binary bin/underlay-symbols

@@ -70,7 +70,7 @@ func TestSecretsAreIgnored(t *testing.T) {
 func TestGoVersion(t *testing.T) {
 	const pattern = `(^toolchain go|GOTOOLCHAIN := go|GOTOOLCHAIN=go|golang:)[0-9.]+`
 	found := run(t, "grep", "-ohE", pattern, "go.mod",
-		"Makefile", ".github/workflows/check.yml", "docs/operate/install.md")
+		"Makefile", ".github/workflows/linux.yml", "docs/operate/install.md")
 	versions := regexp.MustCompile(`[0-9.]+`).FindAllString(found, -1)
 	if len(versions) != 4 || len(slices.Compact(versions)) != 1 {
 		t.Errorf("got\n%swant one version in all four files", found)

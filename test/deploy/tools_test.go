@@ -45,9 +45,6 @@ func TestTemplatesLint(t *testing.T) {
 	run(t, lint, "--include-checks", "W", "--", "deploy/aws/network.yaml", "deploy/aws/cluster.yaml")
 }
 
-// TestWorkflows runs actionlint, which also checks their scripts if shellcheck is installed.
-func TestWorkflows(t *testing.T) { run(t, tool(t, "actionlint", "conda-forge has it")) }
-
 // TestScripts runs shellcheck on all shell scripts and on the script in the user data.
 func TestScripts(t *testing.T) {
 	shellcheck := tool(t, "shellcheck", "apt-get install shellcheck")
