@@ -18,6 +18,8 @@ import (
 	flatfs "github.com/ipfs/go-ds-flatfs"
 
 	"github.com/underlay/underlay/peer/ipfs/blockfiles"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // storeBefore stores a block of each size in the formats before packs: one in flatfs, small ones in
@@ -140,6 +142,23 @@ func TestBlocksOfEarlierFormatsMigrate(t *testing.T) {
 			s = open(t, repo, Limits{})
 			check()
 		})
+	}
+}
+
+// A read finds its block even if the migration ends right after the first lookup in the packs.
+func TestMigrationEndsDuringARead(t *testing.T) {
+	repo, sizes := t.TempDir(), []int{1000, 1 << 20, 1 << 20, 50_000}
+	storeBefore(t, repo, sizes)
+	key, _ := content(t, 3, sizes[3])
+	hash, err := hashOf(key)
+	testkit.Must(t, err)
+	s := open(t, repo, Limits{})
+	size, err := readFromTiers(s, hash, func() (int, error) {
+		defer awaitMigration(t, repo)
+		return s.Size(packs.Kept, hash)
+	}, s.migration.Size, s.Adopted.size)
+	if size != sizes[3] || err != nil {
+		t.Errorf("got a size of %d, %v; want %d", size, err, sizes[3])
 	}
 }
 

@@ -139,8 +139,9 @@ func readInClass[T any](ctx context.Context, hash multihash.Multihash,
 // asks the packs again, because the block may migrate meanwhile.
 func readFromTiers[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	older, adopted func(multihash.Multihash) (T, error)) (T, error) {
+	migrating := s.migration.Active() // the migration may end right after the first lookup
 	v, err := packed()
-	if errors.Is(err, packs.ErrNotFound) && s.migration.Active() {
+	if errors.Is(err, packs.ErrNotFound) && migrating {
 		v, err = older(hash)
 		if errors.Is(err, datastore.ErrNotFound) || !s.migration.Active() {
 			v, err = packed()
