@@ -22,7 +22,8 @@ func (s *streamLayer) streamsTo(id peer.ID) (n int) {
 
 func TestStreamsToAFormerMemberAreReleased(t *testing.T) {
 	t.Parallel()
-	leader, followers := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat }).leader()
+	cluster := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
+	leader, followers := cluster.leader()
 	former := followers[0]
 	testkit.Must(t, leader.RmPeer(limit(t), former.id))
 	if leader.streams.streamsTo(former.id) == 0 {
