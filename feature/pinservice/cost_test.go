@@ -3,6 +3,7 @@ package pinservice
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"reflect"
 	"testing"
@@ -42,6 +43,16 @@ func (r *rig) listAs(who consensus.Owner, params string) PinResults {
 	return found
 }
 
+// leastAllocations returns the allocations of the cheapest of many calls. Go counts those of all
+// goroutines, and raft takes a snapshot in the background after a test has written much.
+func leastAllocations(call func()) float64 {
+	least := math.Inf(1)
+	for range 50 {
+		least = min(least, testing.AllocsPerRun(1, call))
+	}
+	return least
+}
+
 // A page costs the same with ten times as many requests, of its caller and of others.
 func TestCostOfAPage(t *testing.T) {
 	r := newRig(t)
@@ -61,7 +72,7 @@ func TestCostOfAPage(t *testing.T) {
 		}
 		r.fillFor("user b", 1000+size[0], 1000+size[1], clusterapi.TrackerStatusPinError)
 		for i, row := range rows {
-			cost := testing.AllocsPerRun(3, func() { r.listAs(row.who, row.params) })
+			cost := leastAllocations(func() { r.listAs(row.who, row.params) })
 			if small = append(small, cost); cost > 1.5*small[i] {
 				t.Errorf("%+v: %.0f allocations, after %.0f with a tenth", row, cost, small[i])
 			}
