@@ -37,13 +37,13 @@ type resources struct {
 	known       int // live, of knownGrowth
 	heap        int // the rest of the live heap
 	goroutines  int
-	descriptors int
+	descriptors int // see countBesidePacks
 }
 
 // resourcesOf measures a peer that has fineProfile in its environment.
 func resourcesOf(t *testing.T, p *Peer) resources {
 	memory, err := p.Memory()
-	open, listErr := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.PID))
+	open, listErr := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", p.PID))
 	if err = errors.Join(err, listErr); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,21 @@ func resourcesOf(t *testing.T, p *Peer) resources {
 	profile("heap?gc=1") // a sync.Pool keeps its buffers for one collection
 	heap, known := splitHeap(t, profile("heap?gc=1"))
 	return resources{memory: memory["anonymous"], known: known, heap: heap,
-		goroutines: numberAfter(t, profile("goroutine?debug=1"), "total "), descriptors: len(open)}
+		goroutines:  numberAfter(t, profile("goroutine?debug=1"), "total "),
+		descriptors: countBesidePacks(open)}
+}
+
+// countBesidePacks counts descriptors, but only the second and later ones of each existing pack.
+// The store keeps up to 128 packs open, and a run adds packs with its content.
+func countBesidePacks(descriptors []string) int {
+	packs := make(map[string]bool)
+	for _, descriptor := range descriptors {
+		file, err := os.Readlink(descriptor) // a deleted file's name has another ending
+		if err == nil && strings.Contains(file, "/ipfs/packs/") && strings.HasSuffix(file, ".car") {
+			packs[file] = true
+		}
+	}
+	return len(descriptors) - len(packs)
 }
 
 // splitHeap returns the live KiB of a heap profile outside and inside knownGrowth. The flag
