@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // gatewayTable collects the figures of all servers.
@@ -76,13 +78,13 @@ func (t *gatewayTable) table(figure func(gatewayCell, gatewayFigures) float64,
 		}
 		fmt.Fprintf(&out, "| %s | %d | %s |", c.what, c.connections, unit(c))
 		for _, s := range t.servers {
-			fmt.Fprintf(&out, " "+format+" |", median(values(s.name)))
+			fmt.Fprintf(&out, " "+format+" |", testkit.Median(values(s.name)))
 		}
 		limit, ratios := values(first), values(last)
 		for i := range ratios {
 			ratios[i] /= limit[i]
 		}
-		fmt.Fprintf(&out, " %.2f | %.2f..%.2f |\n", median(ratios), slices.Min(ratios),
+		fmt.Fprintf(&out, " %.2f | %.2f..%.2f |\n", testkit.Median(ratios), slices.Min(ratios),
 			slices.Max(ratios))
 	}
 	return out.String()

@@ -84,7 +84,7 @@ func BenchmarkGrow(b *testing.B) {
 	for _, what := range order {
 		fmt.Print("| ", what, " |")
 		for _, peers := range sizes {
-			fmt.Printf(" %.1f |", median(figures[what][peers]))
+			fmt.Printf(" %.1f |", testkit.Median(figures[what][peers]))
 		}
 		fmt.Println()
 	}
@@ -150,8 +150,8 @@ func BenchmarkDrain(b *testing.B) {
 			})
 		}
 		rows = append(rows, fmt.Sprintf("| %d of %d KiB | %.0f | %.0f | %.2f | %.2f..%.2f |", shape.files,
-			shape.kib, median(copies), median(drains), median(ratios), slices.Min(ratios),
-			slices.Max(ratios)))
+			shape.kib, testkit.Median(copies), testkit.Median(drains), testkit.Median(ratios),
+			slices.Min(ratios), slices.Max(ratios)))
 	}
 	fmt.Println(strings.Join(rows, "\n"))
 }

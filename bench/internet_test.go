@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/releases"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Environment variables of BenchmarkInternet. bench/README.md explains them.
@@ -132,12 +133,13 @@ func (r *internetRun) figures(row internetRow, roundTrip time.Duration) []string
 		if len(results) == 0 {
 			continue
 		}
-		seconds[i] = median(each(results, func(t trialResult) float64 { return t.took.Seconds() }))
+		took := each(results, func(t trialResult) float64 { return t.took.Seconds() })
+		seconds[i] = testkit.Median(took)
 		times[i] = fmt.Sprintf("%.3f", seconds[i])
 		if len(results) < r.rounds {
 			times[i] += "*"
 		}
-		size := median(each(results, func(t trialResult) float64 { return float64(t.sent) }))
+		size := testkit.Median(each(results, func(t trialResult) float64 { return float64(t.sent) }))
 		sent[i] = fmt.Sprintf("%.2f (%.2f)", size/(1<<20), size/float64(results[0].dagSize))
 	}
 	for i := range ratios {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // table collects the figures of both sides. Rows are in the order of their first figures.
@@ -74,26 +76,15 @@ func (r *row) markdown() string {
 		if len(values) == 0 {
 			return "-" // not measured on this side
 		}
-		return fmt.Sprintf(r.format, median(values))
+		return fmt.Sprintf(r.format, testkit.Median(values))
 	}
 	times, spread := "", ""
 	if len(ratios) > 0 {
-		times = fmt.Sprintf("%.2f", median(ratios))
+		times = fmt.Sprintf("%.2f", testkit.Median(ratios))
 	}
 	if len(ratios) > 1 {
 		spread = fmt.Sprintf("%.2f..%.2f", slices.Min(ratios), slices.Max(ratios))
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", r.what, figure(r.other), figure(r.ours),
 		times, spread)
-}
-
-func median(values []float64) float64 {
-	v := slices.Sorted(slices.Values(values))
-	if len(v) == 0 {
-		return 0
-	}
-	if len(v)%2 == 0 {
-		return (v[len(v)/2-1] + v[len(v)/2]) / 2
-	}
-	return v[len(v)/2]
 }

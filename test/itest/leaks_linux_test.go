@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/pprof"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -137,19 +136,12 @@ func trend(values []float64) (first, last float64) {
 			slopes = append(slopes, (values[i]-values[j])/float64(i-j))
 		}
 	}
-	slope := medianOrZero(slopes)
+	slope := testkit.Median(slopes)
 	for i, v := range values {
 		intercepts = append(intercepts, v-slope*float64(i))
 	}
-	first = medianOrZero(intercepts)
+	first = testkit.Median(intercepts)
 	return first, first + slope*float64(len(values)-1)
-}
-
-func medianOrZero(values []float64) float64 {
-	if len(values) == 0 {
-		return 0
-	}
-	return slices.Sorted(slices.Values(values))[len(values)/2]
 }
 
 // The profiles are those of this process, so the test must not run in parallel with others.

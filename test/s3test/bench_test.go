@@ -90,15 +90,10 @@ func (l load) compare(b *testing.B, buckets []*benchBucket, rounds int) (rows st
 			ratios[i] = rates[buckets[0]][i] / rates[on][i]
 		}
 		rows += fmt.Sprintf("| %s | %s | %.0f %s | %.3f | %.2f | %.2f..%.2f |\n", l.title, on.title,
-			median(rates[on]), unit, median(cpu[on]),
-			median(ratios), slices.Min(ratios), slices.Max(ratios))
+			testkit.Median(rates[on]), unit, testkit.Median(cpu[on]),
+			testkit.Median(ratios), slices.Min(ratios), slices.Max(ratios))
 	}
 	return rows
-}
-
-func median(values []float64) float64 {
-	v := slices.Sorted(slices.Values(values))
-	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
 // benchCluster is three peers with a key.
