@@ -59,7 +59,7 @@ func (f *mirrors) changeSource() {
 	}
 	m, r := f.made[name], api.MirrorRequest{Source: file.cid, KeepFor: "30d"}
 	m.source = file
-	if f.chance(50) {
+	if f.chance(50) || f.cutsOldPiece(m) {
 		r.KeepFor = "0s"
 		clear(m.pieces)
 	}
@@ -69,16 +69,39 @@ func (f *mirrors) changeSource() {
 	f.awaitPieces(name, m)
 }
 
-// piecesOf returns the pieces of a mirror's source.
-func (f *mirrors) piecesOf(m mirror) map[string]*content {
-	pieces := map[string]*content{m.source.cid: m.source}
+// cutsOldPiece reports whether a mirror's source shares a block with another of its whole files.
+// The mirror would keep only the difference, in pieces that this model does not predict.
+func (f *mirrors) cutsOldPiece(m mirror) bool {
 	if m.splits {
-		for data := range slices.Chunk(m.source.data, chunkSize) {
-			block := f.newFile(data)
-			pieces[block.cid] = block
+		return false
+	}
+	current := f.blocksOf(m.source)
+	for _, old := range m.pieces {
+		for cid := range f.blocksOf(old) {
+			if old.cid != m.source.cid && current[cid] != nil {
+				return true
+			}
 		}
 	}
-	return pieces
+	return false
+}
+
+// piecesOf returns the pieces of a mirror's source.
+func (f *mirrors) piecesOf(m mirror) map[string]*content {
+	if m.splits {
+		return f.blocksOf(m.source)
+	}
+	return map[string]*content{m.source.cid: m.source}
+}
+
+// blocksOf returns the root and the leaves of a file, by CID.
+func (f *mirrors) blocksOf(file *content) map[string]*content {
+	blocks := map[string]*content{file.cid: file}
+	for data := range slices.Chunk(file.data, chunkSize) {
+		leaf := f.newFile(data)
+		blocks[leaf.cid] = leaf
+	}
+	return blocks
 }
 
 // awaitPieces waits until a mirror has its source. The content is promised only from then on.
