@@ -26,7 +26,9 @@ const (
 	// memoryCeiling, in MiB, has room for the 80 MiB of the databases, and for garbage.
 	memoryCeiling = 256
 	// growthLimit is the percentage by which a resource may grow from the first round to the last. A
-	// heap of 15 MiB includes up to 3 MiB for raft's streams, which open as the lead moves.
+	// heap of 15 MiB includes up to 3 MiB for raft's streams, which open as the lead moves. It
+	// also gains about 1 MiB in half an hour, because link.Admission keeps one closed connection for
+	// each member that was replaced under a new ID.
 	growthLimit = 25
 )
 
@@ -42,7 +44,7 @@ type resources struct {
 // resourcesOf measures a peer that has fineProfile in its environment.
 func resourcesOf(t *testing.T, p *Peer) resources {
 	memory, err := p.Memory()
-	open, listErr := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", p.PID))
+	descriptors, listErr := countBesidePacks(fmt.Sprintf("/proc/%d/fd", p.PID))
 	if err = errors.Join(err, listErr); err != nil {
 		t.Fatal(err)
 	}
@@ -57,20 +59,25 @@ func resourcesOf(t *testing.T, p *Peer) resources {
 	heap, known := splitHeap(t, profile("heap?gc=1"))
 	return resources{memory: memory["anonymous"], known: known, heap: heap,
 		goroutines:  numberAfter(t, profile("goroutine?debug=1"), "total "),
-		descriptors: countBesidePacks(open)}
+		descriptors: descriptors}
 }
 
 // countBesidePacks counts descriptors, but only the second and later ones of each existing pack.
 // The store keeps up to 128 packs open, and a run adds packs with its content.
-func countBesidePacks(descriptors []string) int {
+func countBesidePacks(dir string) (int, error) {
+	descriptors, err := os.ReadDir(dir)
+	if err != nil {
+		return 0, err
+	}
 	packs := make(map[string]bool)
 	for _, descriptor := range descriptors {
-		file, err := os.Readlink(descriptor) // a deleted file's name has another ending
+		// A deleted file's name has another ending.
+		file, err := os.Readlink(filepath.Join(dir, descriptor.Name()))
 		if err == nil && strings.Contains(file, "/ipfs/packs/") && strings.HasSuffix(file, ".car") {
 			packs[file] = true
 		}
 	}
-	return len(descriptors) - len(packs)
+	return len(descriptors) - len(packs), nil
 }
 
 // splitHeap returns the live KiB of a heap profile outside and inside knownGrowth. The flag

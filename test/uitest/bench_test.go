@@ -83,8 +83,8 @@ func measure(tab *browser.Tab, name, url string, rounds int) {
 }
 
 func median(values []float64) string {
-	slices.Sort(values)
-	return fmt.Sprintf("%.0f (%.0f..%.0f)", values[len(values)/2], values[0], values[len(values)-1])
+	return fmt.Sprintf("%.0f (%.0f..%.0f)", testkit.Median(values), slices.Min(values),
+		slices.Max(values))
 }
 
 // awaitCalm waits until all pins are stored.
