@@ -61,8 +61,7 @@ func (m *manual) whole() {
 // reads it through another peer's gateway.
 func (m *manual) readme(p *docs.Page) {
 	h := m.laptop
-	p.Skip("it needs the source or the Internet", "make package", "docker build", "make build",
-		"make dev")
+	p.Skip("it needs the source or the Internet", "docker build")
 	apt, _, _ := strings.Cut(p.Take("apt install"), "\nsudo dnf")
 	h.sh(strings.Replace(apt, "./bin/", "./", 1))
 	interrupt := h.terminal(p.Take("underlay dev"))
@@ -73,6 +72,10 @@ func (m *manual) readme(p *docs.Page) {
 		m.t.Errorf("a peer or the endpoint does not serve the added file:\n%s", out)
 	}
 	for _, item := range p.Rest() {
+		if strings.HasPrefix(item, "make ") {
+			p.Skip("it needs the source", item)
+			continue
+		}
 		h.sh(installed.Replace(item))
 	}
 	interrupt()
