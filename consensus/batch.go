@@ -267,9 +267,6 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 	if !c.disk.hasSpace() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
 		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, diskFullAdvice)
 	}
-	if err := c.awaitFinish(ctx, ops); err != nil {
-		return Commit{}, err
-	}
 	if o.Maintenance {
 		ctx = WithActor(ctx, ByCluster)
 	} else if err := c.protectPinned(ctx, ops); err != nil {

@@ -1,11 +1,11 @@
-# Publishes the packages, the image and the chart of a tag such as v0.7.0. A run that is started by
+# Publishes the packages, the image and the chart of a tag such as v0.8.0. A run that is started by
 # hand is a rehearsal: it checks and builds everything, and publishes nothing.
 name: release
 on:
   push: {tags: ['v[0-9]+.[0-9]+.[0-9]+']}
   workflow_dispatch:
     inputs:
-      tag: {description: 'The tag to rehearse, such as v0.7.0', type: string, required: true}
+      tag: {description: 'The tag to rehearse, such as v0.8.0', type: string, required: true}
 permissions: {contents: read}
 env:
   TAG: ${{ inputs.tag || github.ref_name }}

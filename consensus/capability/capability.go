@@ -28,12 +28,14 @@ const (
 	// DiskHealth (release 0.7) added the state of the disks to hellos, restores that only add missing
 	// claims, and sealed batches in backups.
 	DiskHealth Number = 4
+	// SavedStops (release 0.8) trusts a clean stop only if all databases were saved.
+	SavedStops Number = 5
 )
 
 const (
 	// Current is the number of this program, and CurrentRelease names its release.
-	Current, CurrentRelease = DiskHealth, "0.7"
+	Current, CurrentRelease = SavedStops, "0.8"
 	// Previous is the lowest number that forms a cluster with this program, and PreviousRelease
 	// names its release.
-	Previous, PreviousRelease = Keepalive, "0.6"
+	Previous, PreviousRelease = DiskHealth, "0.7"
 )

@@ -7,6 +7,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
 )
 
 // finish records a finished upgrade. Its space is in no backup, and does not count as content. A
@@ -16,9 +17,12 @@ type finish struct {
 	At         time.Time `json:"at"`
 }
 
+// FinishKey is the key of the record of a finished upgrade.
+const FinishKey = space.Member + "/upgrade"
+
 // finishes returns a table whose only record has the empty ID.
 func finishes(s records.State) records.Table[finish] {
-	return records.NewTable[finish](s, consensus.FinishKey)
+	return records.NewTable[finish](s, FinishKey)
 }
 
 // Finished reports whether the cluster has finished its upgrade to a number. It reads one value of

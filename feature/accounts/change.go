@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -28,9 +27,8 @@ func (e *edit) put(key string, record any) {
 
 func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)) }
 
-// changeKey is the key of an empty guard value. Until the upgrade to 0.6 is finished, a leader of
-// 0.6 may pass this peer's commits on to members of 0.5. Those members may detect concurrent
-// changes of credentials by the guard's revision alone, so each change rewrites the guard.
+// changeKey is the key of an empty value, with which release 0.5 detected concurrent changes. Old
+// states and backups have it.
 const changeKey = prefix + "change"
 
 // change calls decide with the current credentials, and commits the resulting edit. It retries
@@ -50,9 +48,6 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		// The first operation checks that the credentials are unchanged. It must come first, because the
 		// edit's own writes would make that check fail.
 		ops := append([]pinset.Op{b.unchanged}, e.ops...)
-		if !capability.Finished(ctx, r.values, capability.Keepalive) {
-			ops = append(ops, pinset.SetValueOp(changeKey, nil))
-		}
 		done, err := r.values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)

@@ -4,20 +4,17 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// mustChange commits a change through a peer, and returns the revision of changeKey afterwards.
-func (r *rig) mustChange(decide func(*edit)) uint64 {
+// mustChange commits a change through a peer.
+func (r *rig) mustChange(decide func(*edit)) {
 	r.t.Helper()
 	err := r.registry.change(consensus.AsOperator(r.t.Context()), func(e *edit) error {
 		decide(e)
 		return nil
 	})
 	testkit.Must(r.t, err)
-	guard, _ := r.values.Value(r.t.Context(), changeKey)
-	return guard.Revision
 }
 
 // A change is decided again if another peer changes any record before its commit.
@@ -30,33 +27,22 @@ func TestChangesRace(t *testing.T) {
 		"changed": named("old", "ann"),
 		"deleted": func(e *edit) { e.delete(accountKeys + "old") },
 	} {
-		for _, upgrade := range []string{"unfinished", "finishing", "finished"} {
-			t.Run(race+"/"+upgrade, func(t *testing.T) {
-				rigs := newRigs(t, 2, nil)
-				if upgrade != "finished" {
-					rigs[0].finishUpgradeTo(capability.Finishing)
-				}
-				guard, raced, outdated := rigs[0].mustChange(named("old", "bob")), false, false
-				guardAfter := rigs[0].mustChange(func(e *edit) {
-					old := e.accounts["old"]
-					outdated = e.accounts["new"] == nil && old != nil && old.Name == "bob"
-					named("own", "own")(e)
-					if raced {
-						return
-					}
+		t.Run(race, func(t *testing.T) {
+			rigs := newRigs(t, 2, nil)
+			rigs[0].mustChange(named("old", "bob"))
+			raced, outdated := false, false
+			rigs[0].mustChange(func(e *edit) {
+				old := e.accounts["old"]
+				outdated = e.accounts["new"] == nil && old != nil && old.Name == "bob"
+				named("own", "own")(e)
+				if !raced {
 					raced = true
-					if upgrade == "finishing" {
-						rigs[1].finishUpgradeTo(capability.Current)
-					}
 					rigs[1].mustChange(meanwhile)
-				})
-				if outdated {
-					t.Error("the change was committed on an outdated state")
-				}
-				if (guardAfter == guard) != (upgrade != "unfinished") {
-					t.Errorf("the revision of %s went from %d to %d", changeKey, guard, guardAfter)
 				}
 			})
-		}
+			if outdated {
+				t.Error("the change was committed on an outdated state")
+			}
+		})
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
@@ -70,13 +69,7 @@ func newRigs(t testing.TB, n int, edit func(*Options)) []*rig {
 		r.serve()
 		*rigs = append(*rigs, r)
 	}
-	(*rigs)[0].finishUpgradeTo(capability.Current) // as in a new cluster
 	return *rigs
-}
-
-func (r *rig) finishUpgradeTo(n capability.Number) {
-	r.commit(pinset.SetValueOp(consensus.FinishKey,
-		fmt.Appendf(nil, `{"version": 1, "capability": %d}`, n)))
 }
 
 // commit changes the replicated values behind the registry's back.

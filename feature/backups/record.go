@@ -9,7 +9,6 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/backups/repository"
@@ -171,9 +170,7 @@ func (b *Backups) decide(ctx context.Context, edit func(*backupState) error) ([]
 		return nil, err
 	}
 	onLedger := b.ledger.Require(l)
-	// Until the upgrade to 0.6 is finished, a leader of 0.6 may pass this commit on to members of 0.5.
-	// Those members may detect a change of the sources by the ledger's revision alone.
-	if !bytes.Equal(before, after) || !capability.Finished(ctx, b.state, capability.Keepalive) {
+	if !bytes.Equal(before, after) {
 		onLedger = b.ledger.Set(l)
 	}
 	return []pinset.Op{onLedger, b.sourcesOp(s, r.sources)}, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"container/heap"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -12,7 +11,6 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -209,9 +207,6 @@ func (r *renewer) makeRoomFor(ctx context.Context, needy []*draft, need uint64) 
 func (r *renewer) send(ctx context.Context, b *renewalBuilder) ([]renewalResult, error) {
 	began := time.Now()
 	result, err := r.renewRPC.Call(ctx, b.member, b.batch)
-	if errors.Is(err, link.ErrUnknownMethod) { // the holder runs release 0.6
-		result, err = r.serveRenew(ctx, b.batch)
-	}
 	if err != nil && r.mayHaveCommitted(ctx, b) { // the plan is outdated
 		err = fault.With(http.StatusServiceUnavailable, err)
 	}

@@ -220,7 +220,7 @@ func (b *AddressBook) CheckOwnRecord(ctx context.Context) error {
 		return errors.New("the cluster has no record of this new member yet")
 	}
 	if !capability.Finished(ctx, b.o.Consensus, capability.Previous) {
-		return consensus.ErrUnfinishedUpgrade
+		return errUnfinishedUpgrade
 	}
 	b.recorded.Store(true)
 	return nil

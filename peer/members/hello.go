@@ -69,9 +69,6 @@ func (m *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
 	hello := m.ownHello(ctx)
 	hello.Addrs = m.Contacts.knownAddrs(m.Book.ownAddrs(), receiver)
 	hello.Observed = m.discoverer.observe(receiver)
-	if len(hello.Sick) > 0 && m.Contacts.get(receiver).Capability < capability.DiskHealth {
-		hello.Capacity.FreeSpace = 0 // the receiver ignores Sick, but assigns no pins to a full peer
-	}
 	return hello
 }
 

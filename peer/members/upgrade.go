@@ -30,6 +30,12 @@ const rollbackPeriod = 7 * 24 * time.Hour
 var errOutdated = errors.New("not all members are known to run release " +
 	capability.CurrentRelease)
 
+// errUnfinishedUpgrade reports a cluster that may still have members older than the previous
+// release.
+var errUnfinishedUpgrade = httperr.With(http.StatusServiceUnavailable, errors.New(
+	"the upgrade to release "+capability.PreviousRelease+" is not finished yet; upgrade or remove "+
+		"any member that is older, or else wait for the check of old data"))
+
 // Upgrade returns the progress of the upgrade to this release, from this peer's applied state.
 func (m *Membership) Upgrade(ctx context.Context) (api.Upgrade, error) {
 	u := api.Upgrade{From: capability.PreviousRelease, To: capability.CurrentRelease,
@@ -209,7 +215,7 @@ func (m *Membership) checkNoOlderMember(ctx context.Context) error {
 	}
 	for _, id := range ids {
 		if id != self && m.Contacts.get(id).lowestCapability(book[id]) < capability.Previous {
-			return consensus.ErrUnfinishedUpgrade
+			return errUnfinishedUpgrade
 		}
 	}
 	return nil

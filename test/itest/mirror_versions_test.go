@@ -20,8 +20,8 @@ type growingMirror struct {
 	root   string
 }
 
-// A mirror of release 0.6 follows a growing archive under leaders of both releases, and with
-// holders of both.
+// A mirror of the previous release follows a growing archive under leaders of both releases, and
+// with holders of both.
 func TestMirrorGrowsAcrossReleases(t *testing.T) {
 	t.Parallel()
 	origins := Start(t, "--peers", "1")
@@ -59,7 +59,7 @@ func TestMirrorGrowsAcrossReleases(t *testing.T) {
 		t.Errorf("the old leader has removed %v", renewed)
 	}
 	m.grow("second note", 10)
-	t.Logf("the old leader leaves %+v", m.refresh().MirrorTotals)
+	m.expectHalf("under an old leader")
 
 	for _, p := range m.Peers {
 		m.switchTo(p, "")
@@ -129,8 +129,7 @@ func (m *growingMirror) holders() map[string]string {
 	return all
 }
 
-// expectTwoCopies reads the first folders by the current root, after a collection. The old
-// leader has left no room for the second notes.
+// expectTwoCopies reads the first folders by the current root, after a collection.
 func (m *growingMirror) expectTwoCopies() {
 	for _, p := range m.Peers {
 		testkit.Must(m.t, p.collect())
@@ -140,7 +139,7 @@ func (m *growingMirror) expectTwoCopies() {
 	}
 	m.Stop(m.Peers[0])
 	for i := 10; i < 20; i++ {
-		for _, name := range []string{"text", "first note"} {
+		for _, name := range []string{"text", "first note", "second note"} {
 			path := fmt.Sprint(i, "/", name)
 			got, err := m.Peers[1].Fetch("/ipfs/" + m.root + "/" + path)
 			if err != nil || string(got) != string(m.tree[path]) {

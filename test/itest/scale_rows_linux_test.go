@@ -159,7 +159,7 @@ func (m *scaleMeter) measureHeap() {
 	sampling.Wait()
 	m.print("announcements and a published list: most live heap, MiB", most)
 	m.user.must("--api", m.first.API, "names", "rm", "archive")
-	m.Kill(m.first) // with so many late announcements, 0.6 may not stop cleanly
+	m.Stop(m.first)
 	m.first.flags = nil
 	m.start(m.first)
 	m.awaitRest(m.first)

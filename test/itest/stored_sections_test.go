@@ -125,6 +125,9 @@ func (p storedPeer) hasClaims(want []string) error {
 		if err := p.get("/pins/"+cid+"/claims", &claims); err != nil {
 			return err
 		}
+		slices.SortFunc(claims, func(a, b map[string]any) int { // as in the stored answers
+			return strings.Compare(fmt.Sprint(a["owner"]), fmt.Sprint(b["owner"]))
+		})
 		same := slices.EqualFunc(claims, wanted, func(claim map[string]any, want any) bool {
 			metadata, _ := claim["metadata"].(map[string]any)
 			claim["uses"] = metadata["uses"]

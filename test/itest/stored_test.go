@@ -41,7 +41,7 @@ func TestStoredBefore(t *testing.T) {
 			}
 		})
 	}
-	for release, warnings := range map[string][]string{"0.6": nil, "0.5": nil,
+	for release, warnings := range map[string][]string{"0.7": nil, "0.6": nil, "0.5": nil,
 		"0.4": {"is not authenticated", "Its administrators are: token "}} {
 		// One archive has the cluster and its backup, because their blocks then compress to one copy.
 		archive := filepath.Join("testdata", "stored-by-"+commitOf(t, release)+".tar.zst")

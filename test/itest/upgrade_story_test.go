@@ -39,12 +39,8 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
-	s.admin.fails("restore --missing", "needs a finished upgrade")
-	if err := s.stores[0].restore(backup, "/missing"); !isStatus(err, http.StatusConflict) {
-		t.Errorf("a restore of the missing pins before the finish: %v", err)
-	}
+	s.must(nil, s.stores[0].restore(backup, "/missing")) // it needs only the previous finish
 	s.finish(backup)
-	s.must(nil, s.stores[0].restore(backup, "/missing"))
 	s.admin.expect(0, "is complete", "mirror", "--max=1MB", s.add(s.stores[0], []byte("art"), ""))
 	s.expectOldRefused()
 	s.checkKept()
@@ -64,12 +60,7 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	awaitOverwrites, endOverwrites := s.startOverwrites()
 	move := func(program string, peers ...*Peer) {
 		for _, p := range peers {
-			s.Stop(p)
-			// An overwrite through 0.6 can hang unless that peer sees the holder down. 0.6 checks once
-			// a second, and shows nothing that the test could poll.
-			pause(s.t.Context(), time.Second)
-			p.program = program
-			s.RestartReady(p)
+			s.switchTo(p, program)
 			l.awaitAcks(4, 1)
 			awaitOverwrites()
 		}
@@ -153,7 +144,6 @@ func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.backUp(upgraded)
 	s.changeCopies(old)
 	s.expectNoFinish(upgraded, old)
-	s.user(old).fails("pin rm --own "+InlineCID("any"), "does not support this command")
 }
 
 // expectNoFinish checks that an old member keeps the upgrade from being finished.
@@ -162,7 +152,7 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
 	}
-	s.user(upgraded).says("status", "Upgrade to 0.7 waits for ", old.Name)
+	s.user(upgraded).says("status", "Upgrade to 0.8 waits for ", old.Name)
 	s.user(old).must("status")
 }
 
@@ -190,7 +180,7 @@ func (c *Cluster) awaitUpgrade(p *Peer, ok func(api.Upgrade) bool) (u api.Upgrad
 // awaitRollbackPeriod waits until all members are upgraded, and returns the end of the week.
 func (s *upgradeStory) awaitRollbackPeriod() time.Time {
 	u := s.awaitUpgrade(s.stores[0], func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
-	s.admin.says("status", "a rollback to 0.6 works until "+u.RollbackUntil.Format(time.DateOnly))
+	s.admin.says("status", "a rollback to 0.7 works until "+u.RollbackUntil.Format(time.DateOnly))
 	s.admin.says("status --json", `"rollback_until"`)
 	return u.RollbackUntil
 }
@@ -210,9 +200,9 @@ func (s *upgradeStory) finish(earlier []byte) {
 		s.t.Errorf("a finish without the scope admin: %v", err)
 	}
 	for range 2 {
-		s.admin.expect(0, "The upgrade to 0.7 is finished", "upgrade", "finish")
+		s.admin.expect(0, "The upgrade to 0.8 is finished", "upgrade", "finish")
 	}
-	s.admin.says("audit", "finish the upgrade to release 0.7")
+	s.admin.says("audit", "finish the upgrade to release 0.8")
 	later, err := p.Do(http.MethodGet, "/backup")
 	if err != nil || bytes.Contains(later, []byte("member/upgrade")) {
 		s.t.Errorf("the backup has the finish, or has failed: %v", err)
@@ -229,7 +219,7 @@ func (s *upgradeStory) finish(earlier []byte) {
 // expectOldRefused rolls back a member, and starts a new peer of the old release. Both log the
 // reason, and the member gets no log entry.
 func (s *upgradeStory) expectOldRefused() {
-	const reason = "but the cluster has finished its upgrade to 0.7"
+	const reason = "but the cluster has finished its upgrade to 0.8"
 	p, back, stranger := s.stores[0], s.stores[2], s.prepare("stranger", 0, 1, 2)
 	s.Stop(back)
 	s.AwaitReady(p)
@@ -242,7 +232,7 @@ func (s *upgradeStory) expectOldRefused() {
 	if health(back) == nil || health(stranger) == nil {
 		s.t.Error("a peer of the old release is ready after the finish")
 	}
-	s.admin.says("status", back.Name+" runs release 0.6, "+reason)
+	s.admin.says("status", back.Name+" runs release 0.7, "+reason)
 	s.Stop(stranger)
 	s.switchTo(back, "")
 }

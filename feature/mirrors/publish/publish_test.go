@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/fault"
@@ -179,7 +180,7 @@ func TestRestore(t *testing.T) {
 	r.tick()
 	r.expect("all", "a", "c")
 
-	r.must(nil, records.Commit(r.ctx, r.state, pinset.DelValueOp(consensus.FinishKey)))
+	r.must(nil, records.Commit(r.ctx, r.state, pinset.DelValueOp(capability.FinishKey)))
 	r.refuses("all", api.ListRequest{}, 409, "upgrade")
 	if _, err := r.peer.Restore(r.ctx, with); err == nil || fault.Status(err) != 409 {
 		t.Errorf("a restore of a list during an upgrade: %v", err)

@@ -184,13 +184,13 @@ func TestRepairPrecedesTheFinish(t *testing.T) {
 	put(t, b, Object{Key: "missed"}, "text")
 	testkit.Must(t, b.SetKind(ctx, Private))
 	// Data of release 0.4 has no finish. The peer writes the first one by itself.
-	for _, key := range []string{kindNotes + b.Name, consensus.FinishKey} {
+	for _, key := range []string{kindNotes + b.Name, capability.FinishKey} {
 		testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(key)))
 	}
 	expectRepair := func(n capability.Number) {
 		testkit.Eventually(t, time.Minute, "the upgrade is finished",
 			func() bool { return capability.Finished(ctx, s.o.State, n) })
-		finish, err := s.o.State.Value(ctx, consensus.FinishKey)
+		finish, err := s.o.State.Value(ctx, capability.FinishKey)
 		testkit.Must(t, err)
 		note, err := s.o.State.Value(ctx, kindNotes+b.Name)
 		if err != nil || note.Revision > finish.Revision {

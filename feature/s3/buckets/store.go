@@ -95,8 +95,7 @@ type Settings struct {
 	Restricted bool `json:"restricted,omitempty"`
 	// Documents are settings that only package s3 reads, such as the policy.
 	Documents map[string]string `json:"documents"`
-	// Closing announces a removal that checks only this record. Any write clears the mark. Only
-	// release 0.5 sets it, whose members a leader of 0.6 serves until the upgrade to 0.6 is finished.
+	// Closing is left by an interrupted removal of release 0.5. Any write clears the mark.
 	Closing bool `json:"closing,omitempty"`
 }
 
