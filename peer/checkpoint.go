@@ -20,6 +20,7 @@ import (
 // A clean stop saves the reconciler's checkpoint, so that the next start need not compare all pins.
 // The file has a checksum, and then the binary CIDs. The checksum also covers everything that the
 // checkpoint depends on. A crash, another release, a swapped volume or a new role thus voids it.
+// A stop is clean only if every database has saved all its changes.
 
 // checkpointSum returns the checksum for encoded CIDs. The peer's databases must be closed.
 func (p *Peer) checkpointSum(cids []byte) []byte {

@@ -52,7 +52,7 @@ func TestCheckpointIsVoidAfterAnyChange(t *testing.T) {
 	if _, valid := storedCheckpoint(t, edge); valid {
 		t.Error("the checkpoint is valid for another role")
 	}
-	// A crash, or a run of release 0.6, leaves the earlier checkpoint.
+	// A crash, or a run of another release, leaves the earlier checkpoint.
 	for _, part := range []string{"cluster/checkpoint", "cluster/state", "ipfs/underlay-pins"} {
 		mixed := o
 		mixed.Dir = t.TempDir()
@@ -62,5 +62,24 @@ func TestCheckpointIsVoidAfterAnyChange(t *testing.T) {
 		if _, valid := storedCheckpoint(t, mixed); valid {
 			t.Errorf("the checkpoint is valid with an earlier %s", part)
 		}
+	}
+}
+
+// A stop saves no checkpoint if a database has unsaved changes.
+func TestNoCheckpointOfUnsavedChanges(t *testing.T) {
+	for _, folder := range []string{"ipfs/underlay-pins", "ipfs/datastore", "cluster/state"} {
+		t.Run(folder, func(t *testing.T) {
+			o := testOptions(t.TempDir(), freePorts(t, 1)[0])
+			o.Discovery = nil
+			p := startPeer(t, o)
+			p.awaitReady()
+			testkit.Must(t, p.reconciler.AwaitChecked(t.Context()))
+			cure := testkit.MakeReadOnly(t, filepath.Join(o.Dir, folder))
+			p.stop()
+			cure()
+			if _, valid := storedCheckpoint(t, o); valid {
+				t.Error("the checkpoint is valid")
+			}
+		})
 	}
 }

@@ -168,7 +168,7 @@ func (p *Peer) Close() error {
 				errs = append(errs, fmt.Errorf("close %s: %w", part.name, err))
 			}
 		}
-		if len(errs) == 0 {
+		if len(errs) == 0 && !p.disks.Unsaved() {
 			p.saveCheckpoint()
 		}
 		if p.dir != nil {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
 const (
@@ -24,11 +26,13 @@ const (
 //
 // When a change fails on a full or read-only disk, it and all later ones are queued in memory, and
 // written in order once that works. If the process exits first, they are all lost, and the database
-// reverts to a consistent earlier state. Compactions fail meanwhile, so memory stays bounded:
-// Pebble stops accepting writes when it cannot flush.
+// reverts to a consistent earlier state. A close loses them too, and notes that on the volume.
+// Compactions fail meanwhile, so memory stays bounded: Pebble stops accepting writes when it cannot
+// flush.
 type queueingFS struct {
 	vfs.FS
-	log logger
+	log    logger
+	volume *disk.Volume
 
 	mu       sync.RWMutex // held by changes; exclusive to modify the fields below
 	queued   []func() error
@@ -39,9 +43,9 @@ type queueingFS struct {
 	retries sync.WaitGroup // the goroutine that retries
 }
 
-func newQueueingFS(below vfs.FS, log logger) *queueingFS {
-	return &queueingFS{FS: below, log: log, tables: make(map[string]*file),
-		closing: make(chan struct{})}
+func newQueueingFS(below vfs.FS, log logger, volume *disk.Volume) *queueingFS {
+	return &queueingFS{FS: Observe(below, volume), log: log, volume: volume,
+		tables: make(map[string]*file), closing: make(chan struct{})}
 }
 
 // do makes a change, now or when there is space. Before a change is queued, do calls copyData,
@@ -79,6 +83,7 @@ func (q *queueingFS) retry() {
 			}
 		case <-q.closing:
 			if !q.flushQueue() {
+				q.volume.NoteUnsaved()
 				q.log.log.Error("disk is full or read-only; the latest changes are not saved, and the " +
 					"next start recovers them")
 			}

@@ -11,13 +11,18 @@ import (
 	"path/filepath"
 )
 
+// fingerprintVersion voids the fingerprints of release 0.7, which also took them of databases whose
+// last changes were not saved.
+const fingerprintVersion = 2
+
 // Fingerprint identifies one state of closed databases and other files, given by their paths below
 // dir. It is random if a file is unreadable, because an unknown state matches no other.
 //
 // Pebble writes new files whenever it opens a database, so a run of any release changes the result.
-// A stored token would not do, because release 0.6 would leave it in place.
+// A stored token would not do, because another release would leave it in place.
 func Fingerprint(dir string, paths ...string) (sum [sha256.Size]byte) {
 	hash := sha256.New()
+	fmt.Fprintln(hash, fingerprintVersion)
 	for _, name := range paths {
 		if hashFiles(hash, os.DirFS(dir), name) != nil {
 			rand.Read(sum[:])

@@ -19,6 +19,9 @@ import (
 // log lines. fatal is called when the database cannot continue, and should exit the process; if it
 // is nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file
 // system. volume, which may be nil, observes the I/O.
+//
+// Closing the database succeeds even if the disk has not taken all changes. A caller that records a
+// clean stop must therefore ask [disk.Volume.Unsaved] first.
 func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error),
 	volume *disk.Volume) {
 	if o.FS == nil {
@@ -26,7 +29,7 @@ func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error),
 	}
 	l := logger{log: log.With("database", name), name: name, fatal: fatal}
 	o.Logger = l
-	o.FS = newQueueingFS(Observe(o.FS, volume), l)
+	o.FS = newQueueingFS(o.FS, l, volume)
 	// The default scheduler wakes ten times a second to see whether more compactions may run at once.
 	// That number is always one here.
 	o.Experimental.CompactionScheduler =

@@ -20,6 +20,7 @@ type Volume struct {
 
 	refusal atomic.Pointer[error] // of a write since the Watch's last check
 	gone    atomic.Bool
+	unsaved atomic.Bool
 }
 
 // Operation is a running call to a disk.
@@ -80,6 +81,17 @@ func (v *Volume) SetGone(gone bool) {
 		v.gone.Store(gone)
 	}
 }
+
+// NoteUnsaved records that a store was closed without saving all its changes.
+func (v *Volume) NoteUnsaved() {
+	if v != nil {
+		v.unsaved.Store(true)
+	}
+}
+
+// Unsaved reports whether NoteUnsaved was called. The files of the volume are then older than the
+// last state in memory, so no record of a clean stop may rest on them.
+func (v *Volume) Unsaved() bool { return v != nil && v.unsaved.Load() }
 
 // IsReadOnly reports whether a change has failed because a file or its volume is read-only.
 func IsReadOnly(err error) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,6 +66,11 @@ func (w *Watch) Err() error {
 		return fmt.Errorf("this peer is sick: %s; check its disk", human.Sickness(sick))
 	}
 	return nil
+}
+
+// Unsaved reports whether any volume is [Volume.Unsaved].
+func (w *Watch) Unsaved() bool {
+	return slices.ContainsFunc(w.volumes, (*volumeHealth).Unsaved)
 }
 
 // Counts returns the sums of all volumes so far.

@@ -29,6 +29,7 @@ import (
 type nodeRepo struct {
 	repo.Repo
 	pins     datastore.Batching
+	volume   *disk.Volume // of pins, and of kubo's datastore
 	blocks   blockStore
 	all      repo.Datastore // the blocks, and kubo's own datastore
 	calls    *syncs.Gate    // of kubo's datastore, see gatedStore
@@ -49,7 +50,7 @@ type nodeRepo struct {
 func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) nodeRepo {
 	calls := new(syncs.Gate)
 	counted := countedKuboStore{countedStore{DatastoreWrapper{r.Datastore()}, volume}}
-	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls,
+	return nodeRepo{Repo: r, pins: pins, volume: volume, blocks: new(customStore), calls: calls,
 		removals: new(removalSlot),
 		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
 		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool),
@@ -99,8 +100,13 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 func (r nodeRepo) Close() error {
 	r.announce.set(nil)
 	r.calls.Close()
+	kuboStore := r.Repo.Datastore()
+	err := errors.Join(r.Repo.Close(), r.pins.Close())
+	if err != nil || isUnsaved(kuboStore) {
+		r.volume.NoteUnsaved()
+	}
 	// The blocks close last, because they record the fingerprint of the other stores.
-	err := errors.Join(r.Repo.Close(), r.pins.Close(), r.blocks.Close())
+	err = errors.Join(err, r.blocks.Close())
 	createSpareFiles(r.Path())
 	return err
 }

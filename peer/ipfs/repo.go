@@ -1,6 +1,7 @@
 package ipfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -72,9 +73,11 @@ func openRepo(o Options) (repo.Repo, error) {
 // packs.
 func openStores(o Options, packed bool) (repo.Repo, error) {
 	dir := o.Dir
-	pinFiles := packs.PinFiles{AtClose: func() packs.Fingerprint { return fingerprintOf(dir) }}
+	disks := cmp.Or(o.Disks, new(disk.Watch))
+	volume := disks.Add(api.VolumePins, filepath.Join(dir, pinDir), disk.Patience)
+	var pinFiles packs.PinFiles
 	if packed {
-		pinFiles.AtOpen = fingerprintOf(dir)
+		pinFiles = pinFilesOf(dir, volume)
 	}
 	removeSpareFiles(dir)
 	r, err := fsrepo.Open(dir)
@@ -82,7 +85,6 @@ func openStores(o Options, packed bool) (repo.Repo, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open IPFS repository %s: %w", dir, err)
 	}
-	volume := o.Disks.Add(api.VolumePins, filepath.Join(dir, pinDir), disk.Patience)
 	pins, err := openPinStore(dir, o.logger(), volume)
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
@@ -92,7 +94,7 @@ func openStores(o Options, packed bool) (repo.Repo, error) {
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
 		PinFiles: pinFiles, OnPutError: o.OnPutError,
-		Volume: o.Disks.Add(api.VolumePacks, filepath.Join(dir, blocks.Dir), disk.Patience)})
+		Volume: disks.Add(api.VolumePacks, filepath.Join(dir, blocks.Dir), disk.Patience)})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())
 	}

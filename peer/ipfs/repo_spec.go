@@ -3,6 +3,8 @@ package ipfs
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -76,8 +78,37 @@ func (pebbleSpec) DiskSpec() fsrepo.DiskSpec {
 // Create implements fsrepo.DatastoreConfig.
 func (s pebbleSpec) Create(dir string) (repo.Datastore, error) {
 	options := &pebble.Options{FormatMajorVersion: pebble.FormatNewest}
-	database.Guard(options, "datastore of the IPFS node", slog.Default(), nil, nil)
-	return pebbleds.NewDatastore(filepath.Join(dir, s.path), pebbleds.WithPebbleOpts(options))
+	volume := new(disk.Volume)
+	database.Guard(options, "datastore of the IPFS node", slog.Default(), nil, volume)
+	store, err := pebbleds.NewDatastore(filepath.Join(dir, s.path), pebbleds.WithPebbleOpts(options))
+	if err != nil {
+		return nil, err
+	}
+	return pebbleStore{store, volume}, nil
+}
+
+// pebbleStore is the datastore of a pebbleSpec.
+type pebbleStore struct {
+	*pebbleds.Datastore
+	volume *disk.Volume
+}
+
+// errUnsaved reports a closed pebbleStore whose last changes are lost.
+var errUnsaved = errors.New("the datastore has not saved its last changes")
+
+// Check implements datastore.CheckedDatastore, which kubo's wrappers pass on. It may be called
+// after Close. An error from Close itself would make kubo keep the lock of the repository.
+func (s pebbleStore) Check(context.Context) error {
+	if s.volume.Unsaved() {
+		return errUnsaved
+	}
+	return nil
+}
+
+// isUnsaved reports whether kubo's closed datastore has lost its last changes.
+func isUnsaved(store datastore.Datastore) bool {
+	checked, ok := store.(datastore.CheckedDatastore)
+	return ok && errors.Is(checked.Check(context.Background()), errUnsaved)
 }
 
 // isDamagedCopy reports whether damaged is a damaged copy of text: only a few bytes differ.

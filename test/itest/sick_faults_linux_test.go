@@ -36,7 +36,9 @@ func sicknesses() []sickness {
 		{"log hangs", api.AlertSick, api.VolumeLog, hungVolume("cluster/log")},
 		{"state hangs", api.AlertSick, api.VolumeState, hungVolume("cluster/state")},
 		{"device hangs", api.AlertSick, api.VolumePacks, hungDevice},
-		{"packs are read-only", api.AlertSick, api.VolumePacks, readOnlyPacks},
+		{"packs are read-only", api.AlertSick, api.VolumePacks, readOnlyVolume("ipfs/packs")},
+		{"pins hang", api.AlertSick, api.VolumePins, hungVolume("ipfs/underlay-pins")},
+		{"pins are read-only", api.AlertSick, api.VolumePins, readOnlyVolume("ipfs/underlay-pins")},
 		{"packs are gone", api.AlertSick, api.VolumePacks, vanishedPacks},
 		{"syncs are slow", api.AlertSlow, api.VolumeLog, slowSyncs},
 		{"standard error blocks", "", "", blockedLog},
@@ -61,13 +63,12 @@ func hungDevice(t *testing.T, p *Peer) strike {
 	return below.freeze
 }
 
-// readOnlyPacks makes the files immutable, because a file system with open files cannot return from
-// a read-only mount.
-func readOnlyPacks(t *testing.T, p *Peer) strike {
-	d := mountVolume(t, p, "ipfs/packs")
-	return func() func() {
-		d.command("chattr", "-R", "+i", d.dir)
-		return func() { d.command("chattr", "-R", "-i", d.dir) }
+// readOnlyVolume makes the files immutable, because a file system with open files cannot return
+// from a read-only mount.
+func readOnlyVolume(folder string) func(*testing.T, *Peer) strike {
+	return func(t *testing.T, p *Peer) strike {
+		d := mountVolume(t, p, folder)
+		return func() func() { return testkit.MakeReadOnly(t, d.dir) }
 	}
 }
 

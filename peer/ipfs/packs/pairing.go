@@ -14,7 +14,7 @@ import (
 // others, or from another peer. This file finds out at a start whether they belong together.
 
 // Fingerprint identifies one state of the files that list the pins. It has the length of a
-// packRecord.
+// packRecord, or earlier releases could not open the index. The zero value matches no state.
 type Fingerprint [24]byte
 
 // PinFiles ties a store to the files that list its pins. Without it, every start counts as a loss.
