@@ -149,9 +149,10 @@ func (c *claimChange) addRenewal(of *mirror, r *renewal, added []content, pushes
 	for _, old := range r.Old {
 		goes[old.Cid] = true
 	}
-	for _, a := range added {
+	for i, a := range added { // in the order of r.added
 		c.taken = append(c.taken, pins.MeasuredPin{Pin: (&claim{content: a}).pin(of), Bytes: a.Size,
-			Holders: r.Holders, Reduces: goes[a.Cid]})
+			Holders: r.Holders, Reduces: goes[a.Cid], Succeeds: len(r.Old) > 0,
+			Unchanged: i < len(r.Stored)})
 		goes[a.Cid] = false
 	}
 	for _, old := range r.Old {

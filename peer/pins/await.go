@@ -41,7 +41,8 @@ func (p *Pinset) awaitHolders(pin, claim clusterapi.Pin, index uint64,
 func (p *Pinset) copyTo(ctx context.Context, holder peer.ID, pin clusterapi.Pin) error {
 	ctx, w := p.BeginWrite(ctx, WriteOptions{Spill: true})
 	defer w.End()
-	return w.spiller.Replicate(ctx, []peer.ID{holder}, pin, p.o.AckTimeout())[0].Err
+	results := w.spiller.Replicate(ctx, []peer.ID{holder}, []clusterapi.Pin{pin}, p.o.AckTimeout())
+	return results[0].Err
 }
 
 var errNoSubstitute = errors.New("no other member can hold the pin")

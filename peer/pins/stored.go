@@ -2,6 +2,7 @@ package pins
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -20,6 +21,12 @@ type MeasuredPin struct {
 	Holders []peer.ID
 	// Reduces lets a direct pin replace the owner's recursive claim.
 	Reduces bool
+	// Succeeds marks a successor: the commit reduces or releases claims on content that this pin
+	// takes over.
+	Succeeds bool
+	// Unchanged marks a successor whose blocks all lie within those claims. It needs no trial as long
+	// as it keeps their Holders.
+	Unchanged bool
 }
 
 // op returns the operation that stores the pin's entry. The payer is charged the measured size,
@@ -36,32 +43,35 @@ func (m MeasuredPin) op(payer consensus.Owner, e pinset.Entry) pinset.Op {
 
 // ClaimStored commits a resource's uncounted claims on distinct CIDs, atomically after the
 // operations that decide returns. The caller has fetched all their blocks onto this peer, and holds
-// them. The owner of ctx pays. ClaimStored returns when enough holders have the content.
+// them. The owner of ctx pays. ClaimStored returns when enough holders have the content. Those of a
+// successor fetch it before the commit; if too few can, nothing changes.
 func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []MeasuredPin,
 	decide func(context.Context) ([]pinset.Op, error)) error {
 	pins := make([]clusterapi.Pin, len(stored))
 	for i, s := range stored {
 		pins[i] = s.Pin
 	}
+	var w Write
+	if slices.ContainsFunc(stored, func(s MeasuredPin) bool { return s.Succeeds }) {
+		ctx, w = p.BeginWrite(ctx, WriteOptions{Spill: true, Owner: owner})
+		defer w.End()
+	}
 	var done consensus.Commit
 	covered := make(map[clusterapi.Cid]bool) // direct claims on recursive pins, see claimStored
-	gathered, err := p.gatherer.commitContent(ctx, Write{}, pins, allStored,
+	gathered, err := p.gatherer.commitContent(ctx, w, pins, allStored,
 		func(ctx context.Context, w Write) (err error) {
-			done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+			done, err = p.transactWithTrials(ctx, w, func(ctx context.Context) ([]pinset.Op, error) {
 				ops, err := decide(ctx)
 				if err != nil {
 					return nil, err
 				}
-				for _, s := range stored {
-					entry, err := p.Allocator.claimStored(ctx, owner, s)
-					if err != nil {
-						return nil, err
-					}
-					ops = append(ops, s.op(consensus.OwnerOf(ctx), entry))
-					covered[s.Cid] = entry.Pin.MaxDepth != s.MaxDepth
+				entries, err := p.Allocator.claimAllStored(ctx, w, owner, stored)
+				for i, entry := range entries {
+					ops = append(ops, stored[i].op(consensus.OwnerOf(ctx), entry))
+					covered[entry.Cid] = entry.Pin.MaxDepth != stored[i].MaxDepth
 				}
-				return ops, nil
-			}, w.options)
+				return ops, err
+			})
 			if err != nil {
 				return err
 			}
@@ -74,9 +84,31 @@ func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []Measure
 	return p.awaitAll(ctx, owner, gathered, done.Index)(ctx)
 }
 
+// claimAllStored returns the entry of each pin, or one *trialNeeded for as many pins as possible.
+func (a *Allocator) claimAllStored(ctx context.Context, w Write, owner string,
+	stored []MeasuredPin) (entries []pinset.Entry, _ error) {
+	var first *trialNeeded
+	for _, s := range stored {
+		entry, err := a.claimStored(ctx, w, owner, s)
+		switch trial, needed := errors.AsType[*trialNeeded](err); {
+		case needed && first == nil:
+			first = trial
+		case needed:
+			first.join(trial)
+		case err != nil:
+			return nil, err
+		}
+		entries = append(entries, entry)
+	}
+	if first != nil {
+		return nil, first
+	}
+	return entries, nil
+}
+
 // claimStored returns the entry with a claim of ClaimStored. A direct claim on a recursive pin
 // needs no working holders, because that pin may fit on no member.
-func (a *Allocator) claimStored(ctx context.Context, owner string,
+func (a *Allocator) claimStored(ctx context.Context, w Write, owner string,
 	s MeasuredPin) (pinset.Entry, error) {
 	e, err := a.local.Entry(ctx, s.Cid)
 	if err != nil {
@@ -89,7 +121,17 @@ func (a *Allocator) claimStored(ctx context.Context, owner string,
 		e.Bytes, e.Pin.Allocations = max(1, s.Bytes), s.Holders
 	}
 	s.Allocations = []peer.ID{a.self}
-	w := Write{anyHolders: s.MaxDepth == 0 && e.Pin.Defined() && e.Pin.MaxDepth != 0,
-		inheritsHolders: !e.Pin.Defined() && len(s.Holders) > 0}
-	return a.Claim(ctx, w, e, consensus.OwnerOf(ctx).ClaimOf(owner), s.Pin)
+	placing := w
+	placing.anyHolders = s.MaxDepth == 0 && e.Pin.Defined() && e.Pin.MaxDepth != 0
+	placing.inheritsHolders = !e.Pin.Defined() && len(s.Holders) > 0
+	e, err = a.Claim(ctx, placing, e, consensus.OwnerOf(ctx).ClaimOf(owner), s.Pin)
+	if err != nil || !s.Succeeds || placing.anyHolders || s.Unchanged && s.keepsHolders(e) {
+		return e, err
+	}
+	return a.replicateSuccessor(ctx, w, e, owner)
+}
+
+// keepsHolders reports whether an entry is known to list all holders of the pin's predecessors.
+func (m MeasuredPin) keepsHolders(e pinset.Entry) bool {
+	return e.Pin.IsPinEverywhere() || len(m.Holders) > 0 && containsAll(e.Pin.Allocations, m.Holders)
 }

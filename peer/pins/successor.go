@@ -55,7 +55,7 @@ func (a *Allocator) replicateSuccessor(ctx context.Context, w Write, e pinset.En
 	case synced >= need:
 		return e, nil
 	case synced+len(untried) >= need:
-		return e, &trialNeeded{g, a.holdings.QuickestFirst(untried)}
+		return e, g.needsTrialOn(a.holdings.QuickestFirst(untried)...)
 	}
 	return e, g.refuseSuccessor(need)
 }

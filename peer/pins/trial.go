@@ -3,12 +3,16 @@ package pins
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/spill"
 )
@@ -65,11 +69,11 @@ func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self
 	for _, id := range added {
 		m, _ := c.Member(id)
 		if id == self && g.spilledForBase {
-			return &trialNeeded{g, []peer.ID{id}}
+			return g.needsTrialOn(id)
 		}
 		hasBlocks := id == self || id == g.spillTarget || slices.Contains(g.passedTrial, id)
 		if !hasBlocks && spill.CanBeTarget(m) && m.FreeSpace < m.Reserved+bytes+spaceMargin(m) {
-			return &trialNeeded{g, []peer.ID{id}}
+			return g.needsTrialOn(id)
 		}
 	}
 	return nil
@@ -90,7 +94,24 @@ func (g *gatheredPin) takeUnreserved(ids []peer.ID) []peer.ID {
 // or all have failed. The trial runs outside the locks of CIDs.
 type trialNeeded struct {
 	*gatheredPin
-	candidates []peer.ID // the best first
+	candidates []peer.ID      // the best first
+	joined     []*gatheredPin // further pins of the commit, which pass or fail with the first
+}
+
+func (g *gatheredPin) needsTrialOn(candidates ...peer.ID) *trialNeeded {
+	return &trialNeeded{gatheredPin: g, candidates: candidates}
+}
+
+// join adds the pin of another trial that has the same candidates. A commit of many pins is then
+// decided again once for each set of candidates, and not for each pin.
+func (t *trialNeeded) join(other *trialNeeded) {
+	if len(t.candidates) == len(other.candidates) && containsAll(t.candidates, other.candidates) {
+		t.joined = append(t.joined, other.gatheredPin)
+	}
+}
+
+func containsAll(ids, wanted []peer.ID) bool {
+	return !slices.ContainsFunc(wanted, func(id peer.ID) bool { return !slices.Contains(ids, id) })
 }
 
 // Error implements error.
@@ -102,10 +123,34 @@ func (t *trialNeeded) Error() string {
 // wait for a block.
 func (t *trialNeeded) run(ctx context.Context, spiller *spill.Spiller,
 	timeout time.Duration) error {
-	for _, result := range spiller.Replicate(ctx, t.candidates, t.pin, timeout) {
-		t.noteTrial(result.Member, result.Err)
+	all := append(t.joined, t.gatheredPin)
+	pins := make([]clusterapi.Pin, len(all))
+	for i, g := range all {
+		pins[i] = g.pin
+	}
+	for _, result := range spiller.Replicate(ctx, t.candidates, pins, timeout) {
+		for _, g := range all {
+			g.noteTrial(result.Member, result.Err)
+		}
 	}
 	return ctx.Err()
+}
+
+// transactWithTrials is consensus.Transact for a decision that may fail with a *trialNeeded.
+func (p *Pinset) transactWithTrials(ctx context.Context, w Write,
+	decide func(context.Context) ([]pinset.Op, error)) (consensus.Commit, error) {
+	var trial *trialNeeded
+	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+		ops, err := decide(ctx)
+		if errors.As(err, &trial) {
+			return nil, nil // an error would cost a barrier, which a trial does not need
+		}
+		return ops, err
+	}, w.options)
+	if trial != nil {
+		return consensus.Commit{}, trial
+	}
+	return done, err
 }
 
 // noteTrial records the result of a member's trial.

@@ -78,25 +78,17 @@ func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained [
 // transactUses commits the operations that decide returns, and the claims for their uses.
 func (p *Pinset) transactUses(ctx context.Context, w Write, owner string,
 	decide Decide) (consensus.Commit, error) {
-	var trial *trialNeeded
-	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+	return p.transactWithTrials(ctx, w, func(ctx context.Context) ([]pinset.Op, error) {
 		uses, ops, err := decide(ctx)
 		if err != nil {
 			return nil, err
 		}
 		claimed, err := p.Allocator.claimUses(ctx, w, owner, uses)
-		if errors.As(err, &trial) {
-			return nil, nil // an error would cost a barrier, which a trial does not need
-		}
 		if err != nil {
 			return nil, err
 		}
 		return w.gathered.withSpilledSizes(append(ops, claimed...)...), nil
-	}, w.options)
-	if trial != nil {
-		return consensus.Commit{}, trial
-	}
-	return done, err
+	})
 }
 
 // awaitAll returns the function that waits for the holders of gathered content. It also waits for

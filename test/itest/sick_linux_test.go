@@ -175,11 +175,6 @@ func startSick(t *testing.T, s sickness, victims int, copies string) *sickCluste
 	return c
 }
 
-func (c *sickCluster) giveLead(to *Peer) {
-	Eventually(c.t, time.Minute, func() error { _, err := to.post("/leader/"+to.ID, ""); return err })
-	c.must(to.Do(http.MethodDelete, "/leader"))
-}
-
 // strike makes the victims sick, and lets impatient clients write through all peers until the cure.
 // The result may be called twice.
 func (c *sickCluster) strike() (cure func()) {

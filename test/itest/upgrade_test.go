@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"time"
 )
 
 // learnIDs asks the peers for their IDs, which the test does not know of prepared peers.
@@ -20,6 +21,12 @@ func (c *Cluster) switchTo(p *Peer, program string) {
 	c.Stop(p)
 	p.program = program
 	c.RestartReady(p)
+}
+
+// giveLead moves the lead to a peer, and leaves it free to move on.
+func (c *Cluster) giveLead(to *Peer) {
+	Eventually(c.t, time.Minute, func() error { _, err := to.post("/leader/"+to.ID, ""); return err })
+	c.must(to.Do(http.MethodDelete, "/leader"))
 }
 
 // signingTransport changes each request before it is sent.

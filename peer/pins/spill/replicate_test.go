@@ -15,7 +15,8 @@ func TestReplicatePassesOverBadCandidates(t *testing.T) {
 	hanging.hangs = true
 	b := newSource(t, hanging, full, good)
 	pin := clusterapi.PinCid(clusterapi.NewCid(block.NewBlock([]byte("successor")).Cid()))
-	results := b.Replicate(t.Context(), []peer.ID{"member0", "member1", "member2"}, pin, 0)
+	results := b.Replicate(t.Context(), []peer.ID{"member0", "member1", "member2"},
+		[]clusterapi.Pin{pin}, 0)
 	results = slices.DeleteFunc(results, func(r Replica) bool {
 		return r.Member == "member1" && IsFull(r.Err)
 	})
