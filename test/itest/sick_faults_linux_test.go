@@ -37,7 +37,7 @@ func sicknesses() []sickness {
 		{"state hangs", api.AlertSick, api.VolumeState, hungVolume("cluster/state")},
 		{"device hangs", api.AlertSick, api.VolumePacks, hungDevice},
 		{"packs are read-only", api.AlertSick, api.VolumePacks, readOnlyVolume("ipfs/packs")},
-		{"pins hang", api.AlertSick, api.VolumePins, hungVolume("ipfs/underlay-pins")},
+		{"pins hang", api.AlertSick, api.VolumePins, hungPins},
 		{"pins are read-only", api.AlertSick, api.VolumePins, readOnlyVolume("ipfs/underlay-pins")},
 		{"packs are gone", api.AlertSick, api.VolumePacks, vanishedPacks},
 		{"syncs are slow", api.AlertSlow, api.VolumeLog, slowSyncs},
@@ -53,6 +53,19 @@ func mountVolume(t *testing.T, p *Peer, folder string) *disk {
 
 func hungVolume(folder string) func(*testing.T, *Peer) strike {
 	return func(t *testing.T, p *Peer) strike { return mountVolume(t, p, folder).freeze }
+}
+
+// hungPins starts a collection, which syncs the local pins. Other changes of them wait in memory,
+// and meet the fault only seconds later.
+func hungPins(t *testing.T, p *Peer) strike {
+	d := mountVolume(t, p, "ipfs/underlay-pins")
+	return func() func() {
+		thaw := d.freeze()
+		if p.impatient(time.Second).collect() == nil {
+			t.Error("the volume does not hang")
+		}
+		return thaw
+	}
 }
 
 // hungDevice stops the device below the packs, so that only syncs hang, and not the page cache.

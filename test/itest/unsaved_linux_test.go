@@ -1,23 +1,30 @@
 package itest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// unwritable is a way in which a volume refuses writes while its peer runs.
-type unwritable func(t *testing.T, d *disk) (cure func())
+// unwritable makes a volume of a running peer refuse writes.
+type unwritable func(t *testing.T, c *Cluster, d *disk) (cure func())
 
-func turnsReadOnly(t *testing.T, d *disk) func() { return testkit.MakeReadOnly(t, d.dir) }
+func turnsReadOnly(t *testing.T, _ *Cluster, d *disk) func() {
+	return testkit.MakeReadOnly(t, d.dir)
+}
 
-func fillsUp(t *testing.T, d *disk) func() {
+// fillsUp restarts the peer, because a running database has reserved space for its log.
+func fillsUp(t *testing.T, c *Cluster, d *disk) func() {
+	c.Stop(c.Peers[0])
 	fillSpace(t, d.dir)
+	c.RestartReady(c.Peers[0])
 	return func() { testkit.Must(t, os.RemoveAll(filepath.Join(d.dir, "other"))) }
 }
 
@@ -50,10 +57,10 @@ func testSickVolumeAtAStop(t *testing.T, program, folder string, fault unwritabl
 	p.program = program
 	c.found(1)
 	c.Stop(p)
-	path, saved := filepath.Join(p.dir, "data", folder), filepath.Join(c.Dir, "saved")
-	c.must(nil, os.Rename(path, saved))
-	d := newDisk(t, filepath.Join(c.Dir, "image"), path, 300<<20)
-	c.must(nil, os.CopyFS(path, os.DirFS(saved)))
+	d := newDisk(t, filepath.Join(c.Dir, "image"), filepath.Join(c.Dir, "volume"), 300<<20)
+	path, moved := filepath.Join(p.dir, "data", folder), filepath.Join(d.dir, "database")
+	c.must(nil, errors.Join(os.CopyFS(moved, os.DirFS(path)), os.RemoveAll(path)))
+	c.must(nil, os.Symlink(moved, path))
 	t.Cleanup(c.close) // before the disk is unmounted
 	c.RestartReady(p)
 
@@ -70,11 +77,14 @@ func testSickVolumeAtAStop(t *testing.T, program, folder string, fault unwritabl
 		}
 	}
 	write()
+	cure := fault(t, c.Cluster, d)
 	c.must(nil, p.collect()) // it waits for the comparison of the pins
-	cure := fault(t, d)
 	write()
 	c.Stop(p)
 	cure()
+	if log := p.log(t); !strings.Contains(log, "the latest changes are not saved") {
+		t.Fatalf("the volume has refused nothing:\n%s", log)
+	}
 	p.program = ""
 	c.RestartReady(p)
 	Eventually(t, time.Minute, p.collect)
