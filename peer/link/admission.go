@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -20,10 +21,14 @@ import (
 // of a stream on a peer's other connection, after the first connection has failed the check.
 const admissionTimeout = 5 * time.Second
 
+// maxKnownPeers bounds the peers that an Admission remembers. Beyond it, those without a connection
+// are forgotten, because members that are replaced under a new ID never return.
+const maxKnownPeers = 1024
+
 var errNotAdmitted = errors.New("another process may have its identity")
 
 // Check reports whether the process at the other end of a connection may act under its peer ID.
-// known is set if an earlier connection with that ID has passed the check.
+// known is set if an earlier connection with that ID has passed the check, and is remembered.
 type Check func(conn network.Conn, known bool) bool
 
 // Admission is a host whose streams, incoming and outgoing, use only connections that have passed a
@@ -39,13 +44,15 @@ type Admission struct {
 	// connection IDs.
 	running singleflight.Group
 
-	mu       sync.Mutex
-	admitted map[peer.ID][]network.Conn
+	mu sync.Mutex
+	// admitted has the IDs of the connections that have passed the check. A reference to a connection
+	// would keep its buffers after it has closed.
+	admitted map[peer.ID][]string
 }
 
 // NewAdmission wraps a host. The wrapper's streams block until SetCheck has been called.
 func NewAdmission(h host.Host) *Admission {
-	return &Admission{Host: h, ready: make(chan struct{}), admitted: map[peer.ID][]network.Conn{}}
+	return &Admission{Host: h, ready: make(chan struct{}), admitted: map[peer.ID][]string{}}
 }
 
 // SetCheck sets the function that admits connections. That function must return within seconds.
@@ -96,10 +103,10 @@ func (a *Admission) NewStream(ctx context.Context, id peer.ID,
 // admits reports whether a connection may carry streams. It runs the check unless the connection
 // has already passed it.
 func (a *Admission) admits(conn network.Conn) bool {
-	id := conn.RemotePeer()
+	connID := conn.ID()
 	a.mu.Lock()
-	conns, known := a.admitted[id]
-	passed := slices.Contains(conns, conn)
+	conns, known := a.admitted[conn.RemotePeer()]
+	passed := slices.Contains(conns, connID)
 	a.mu.Unlock()
 	if passed {
 		return true
@@ -109,16 +116,32 @@ func (a *Admission) admits(conn network.Conn) bool {
 	case <-time.After(admissionTimeout):
 		return false
 	}
-	_, err, _ := a.running.Do(conn.ID(), func() (any, error) {
+	_, err, _ := a.running.Do(connID, func() (any, error) {
 		if !a.check(conn, known) {
 			return nil, errNotAdmitted
 		}
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.admitted[id] = append(slices.DeleteFunc(a.admitted[id], network.Conn.IsClosed), conn)
+		a.remember(conn)
 		return nil, nil
 	})
 	return err == nil
+}
+
+// remember records an admitted connection, and forgets the closed ones of its peer.
+func (a *Admission) remember(conn network.Conn) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.admitted) >= maxKnownPeers {
+		maps.DeleteFunc(a.admitted, func(id peer.ID, _ []string) bool {
+			return len(a.Network().ConnsToPeer(id)) == 0
+		})
+	}
+	id, kept := conn.RemotePeer(), []string{conn.ID()}
+	for _, open := range a.Network().ConnsToPeer(id) {
+		if open != conn && slices.Contains(a.admitted[id], open.ID()) {
+			kept = append(kept, open.ID())
+		}
+	}
+	a.admitted[id] = kept
 }
 
 // SingleConnHost returns a host whose streams all use one connection. It thus reaches one

@@ -26,9 +26,7 @@ const (
 	// memoryCeiling, in MiB, has room for the 80 MiB of the databases, and for garbage.
 	memoryCeiling = 256
 	// growthLimit is the percentage by which a resource may grow from the first round to the last. A
-	// heap of 15 MiB includes up to 3 MiB for raft's streams, which open as the lead moves. It
-	// also gains about 1 MiB in half an hour, because link.Admission keeps one closed connection for
-	// each member that was replaced under a new ID.
+	// heap of 15 MiB includes up to 3 MiB for raft's streams, which open as the lead moves.
 	growthLimit = 25
 )
 
