@@ -121,8 +121,9 @@ func (c *compactor) firstRetained(u logUsage) uint64 {
 
 // dropBefore removes the entries before an index from the log.
 func (c *compactor) dropBefore(u logUsage, index uint64) error {
-	// A snapshot beyond the log is being installed. Raft drops the log if that succeeds.
-	if u.snapshot > u.last || index <= u.first {
+	// A snapshot beyond the log or the applied entries is not installed yet. Raft drops the log if
+	// the installation succeeds, and otherwise needs it.
+	if u.snapshot > min(u.last, c.raft.AppliedIndex()) || index <= u.first {
 		return nil
 	}
 	if err := c.log.DeleteRange(u.first, index-1); err != nil {

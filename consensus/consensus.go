@@ -229,6 +229,7 @@ func (c *Consensus) newRaft(conf *raft.Config, t *raftGuard) (r *raft.Raft, err 
 	if err != nil {
 		return nil, err
 	}
+	t.entries = c.entries
 	snapshots = observedSnapshots{snapshots, c.opts.Observe.Snapshot, c.counters.countSnapshot}
 	return raft.NewRaft(conf, c.machine, c.entries, c.stores.terms, snapshots, t)
 }

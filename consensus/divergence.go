@@ -65,7 +65,7 @@ func (g *raftGuard) checkAppend(req *raft.AppendEntriesRequest) error {
 		if !differs {
 			continue
 		}
-		if e.index <= max(snapshot.index, g.lastCommitted()) {
+		if e.index <= max(g.installed(snapshot), g.lastCommitted()) {
 			return divergedError(e, own)
 		}
 		g.logger.Warn("dropping log entries that the cluster does not have", "from", e.index, "to", last)

@@ -34,6 +34,7 @@ type raftGuard struct {
 	acks      *leaderAcks
 	tracker   followerTracker
 	log       raft.LogStore
+	entries   raft.LogStore // log behind raft's cache, which a deletion must pass; set by newRaft
 	snapshots raft.SnapshotStore
 	applied   func() uint64 // the state machine's applied index
 	logger    *slog.Logger
@@ -67,6 +68,8 @@ var (
 type raftProgress interface {
 	CurrentTerm() uint64
 	CommitIndex() uint64
+	AppliedIndex() uint64
+	LastIndex() uint64
 	GetConfiguration() raft.ConfigurationFuture
 }
 
@@ -109,13 +112,21 @@ func (g *raftGuard) serve(r raftProgress) {
 			case <-g.stop:
 				return
 			}
-			g.exclusively(func() {
-				if !g.refuse(rpc) && !g.intercept(rpc) {
-					g.deliver(rpc)
-				}
-			})
+			g.exclusively(func() { g.handle(rpc) })
 		}
 	})
+}
+
+// handle responds to a call from another peer, or passes it to raft.
+func (g *raftGuard) handle(rpc raft.RPC) {
+	if g.refuse(rpc) || g.intercept(rpc) {
+		return
+	}
+	if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+		g.relaySnapshot(rpc, req)
+		return
+	}
+	g.deliver(rpc)
 }
 
 // exclusively calls f while calls from other peers, except heartbeats, are held back. Once the
@@ -132,14 +143,20 @@ func (g *raftGuard) exclusively(f func()) {
 
 // append passes this peer's own entries to raft as if a leader had sent them.
 func (g *raftGuard) append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+	resp, err := g.call(req, nil)
+	if err != nil {
+		return nil, err
+	}
+	return resp.(*raft.AppendEntriesResponse), nil
+}
+
+// call passes a command to raft and waits for the response. Only a snapshot has a body.
+func (g *raftGuard) call(command any, body io.Reader) (any, error) {
 	reply := make(chan raft.RPCResponse, 1)
-	g.deliver(raft.RPC{Command: req, RespChan: reply})
+	g.deliver(raft.RPC{Command: command, Reader: body, RespChan: reply})
 	select {
 	case a := <-reply:
-		if a.Error != nil {
-			return nil, a.Error
-		}
-		return a.Response.(*raft.AppendEntriesResponse), nil
+		return a.Response, a.Error
 	case <-g.stop:
 		return nil, ErrClosed
 	}
@@ -253,18 +270,13 @@ func (g *raftGuard) intercept(rpc raft.RPC) bool {
 	return false
 }
 
-// covers reports whether this peer's log or snapshot includes the given committed entry.
-func (g *raftGuard) covers(index, term uint64) bool {
-	var e raft.Log
-	if g.log.GetLog(index, &e) == nil && e.Term == term {
-		return true
-	}
-	return index <= g.snapshot().index
-}
-
 // relayAppend passes an append to raft and relays the response. On success, this peer's log matches
 // the leader's up to the request's last entry.
 func (g *raftGuard) relayAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
+	if err := g.dropOldLog(); err != nil {
+		rpc.Respond(nil, err)
+		return
+	}
 	reach := req.PrevLogEntry + uint64(len(req.Entries))
 	g.trim(req)
 	resp, err := g.append(req)
@@ -284,11 +296,11 @@ func (g *raftGuard) relayAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 // entry 0, for which appendEntries looks up no previous entry. That is safe, since the leader's
 // entries and ours are equal up to the snapshot.
 func (g *raftGuard) trim(req *raft.AppendEntriesRequest) {
-	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last || isHeartbeat(req) {
+	if req.PrevLogEntry >= g.raft.LastIndex() || isHeartbeat(req) {
 		// No change is needed if the request begins at or after the end of this peer's log.
 		return
 	}
-	snapshot := g.snapshot().index
+	snapshot := g.installed(g.snapshot())
 	confirmed := max(snapshot, req.PrevLogEntry+uint64(len(req.Entries)))
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, confirmed)
 	var e raft.Log
@@ -300,13 +312,4 @@ func (g *raftGuard) trim(req *raft.AppendEntriesRequest) {
 		req.Entries = req.Entries[1:]
 	}
 	req.PrevLogEntry, req.PrevLogTerm = 0, 0
-}
-
-// snapshot returns the last entry of this peer's snapshot; it is zero if there is none.
-func (g *raftGuard) snapshot() position {
-	list, err := g.snapshots.List()
-	if err != nil || len(list) == 0 {
-		return position{} // a failed listing counts as no snapshot
-	}
-	return position{list[0].Index, list[0].Term}
 }

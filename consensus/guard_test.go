@@ -55,10 +55,12 @@ func (memLog) Arm()              {}
 func (memLog) IsMonotonic() bool { return true }
 
 // fixedProgress is a raftProgress that never changes.
-type fixedProgress struct{ term, committed uint64 }
+type fixedProgress struct{ term, committed, last uint64 }
 
-func (p fixedProgress) CurrentTerm() uint64 { return p.term }
-func (p fixedProgress) CommitIndex() uint64 { return p.committed }
+func (p fixedProgress) CurrentTerm() uint64  { return p.term }
+func (p fixedProgress) CommitIndex() uint64  { return p.committed }
+func (p fixedProgress) AppliedIndex() uint64 { return p.committed }
+func (p fixedProgress) LastIndex() uint64    { return p.last }
 
 func (fixedProgress) GetConfiguration() raft.ConfigurationFuture { panic("only a leader needs it") }
 
@@ -81,7 +83,7 @@ func testGuard(t *testing.T) *raftGuard {
 	testkit.Must(t, sink.Close())
 	g := newGuard(testTransport(t), &stores{terms: terms, log: memLog{log}, snapshots: snapshots},
 		Options{Logger: pintest.Logger(), Fatal: func(err error) { t.Error(err) }})
-	g.raft, g.applied = fixedProgress{5, 12}, func() uint64 { return 12 }
+	g.raft, g.applied = fixedProgress{5, 12, 14}, func() uint64 { return 12 }
 	t.Cleanup(func() {
 		if err := g.Close(); err != nil {
 			t.Error(err)

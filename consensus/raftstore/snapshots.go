@@ -41,7 +41,10 @@ type snapHeader struct {
 	ConfigurationIndex uint64               `json:"ConfigurationIndex"`
 }
 
-// Snapshots is raft's snapshot store. It keeps the newest snapshot.
+// errObsolete refuses a snapshot that is older than the stored one.
+var errObsolete = errors.New("a newer snapshot is stored")
+
+// Snapshots is raft's snapshot store. It keeps the snapshot with the highest index.
 type Snapshots struct {
 	dir string
 	mu  sync.Mutex // serializes changes to the files
@@ -192,7 +195,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, fmt.Errorf("create snapshot: %w", err)
 	}
 	k := &sink{store: s, id: fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixNano()),
-		sum: newSum()}
+		index: index, sum: newSum()}
 	k.file, err = os.Create(filepath.Join(s.dir, k.id+tempSuffix))
 	if err != nil {
 		return nil, fmt.Errorf("create snapshot: %w", err)
@@ -208,6 +211,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
 type sink struct {
 	store *Snapshots
 	id    string
+	index uint64
 	file  *os.File
 	buf   *bufio.Writer
 	sum   hash.Hash64
@@ -236,7 +240,8 @@ func (s *sink) Cancel() error {
 	return errors.Join(s.file.Close(), os.Remove(s.file.Name()))
 }
 
-// Close implements raft.SnapshotSink.
+// Close implements raft.SnapshotSink. It fails if a newer snapshot is stored, as when a peer has
+// installed the leader's while it wrote its own. After a success raft would go back to this one.
 func (s *sink) Close() error {
 	if s.done {
 		return nil
@@ -248,14 +253,41 @@ func (s *sink) Close() error {
 	s.done = true
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
-	if err := os.Rename(s.file.Name(), s.store.path(s.id)); err != nil {
-		return fmt.Errorf("write snapshot: %w", err)
+	err = s.store.checkNewest(s.index)
+	if err == nil {
+		err = os.Rename(s.file.Name(), s.store.path(s.id))
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("write snapshot %s: %w", s.id, err), os.Remove(s.file.Name()))
 	}
 	if err := disk.SyncDir(s.store.dir); err != nil {
 		return fmt.Errorf("write snapshot %s: %w", s.store.path(s.id), err)
 	}
 	if err := removeAll(s.store.dir, snapSuffix, s.store.path(s.id)); err != nil {
 		return fmt.Errorf("delete old snapshots: %w", err)
+	}
+	return nil
+}
+
+// checkNewest fails if a stored snapshot ends after an index. One with a damaged header does not
+// count, so that it can be replaced. The caller holds the mutex.
+func (s *Snapshots) checkNewest(index uint64) error {
+	files, err := list(s.dir, snapSuffix)
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		m, r, err := openSnapshot(f)
+		if errors.Is(err, ErrCorrupt) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		_ = r.Close() // the file was only read
+		if m.Index > index {
+			return fmt.Errorf("%w, of entry %d", errObsolete, m.Index)
+		}
 	}
 	return nil
 }

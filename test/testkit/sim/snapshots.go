@@ -85,11 +85,8 @@ func (s *sink) Close() error {
 	s.d.mu.Lock()
 	defer s.d.mu.Unlock()
 	kept := &snapshot{meta: s.meta, data: s.Bytes()}
-	if len(s.d.snapshots) > 0 {
-		if old := s.d.snapshots[0].meta; old.Term > kept.meta.Term || old.Term == kept.meta.Term &&
-			old.Index > kept.meta.Index {
-			return nil // a real store keeps the newest too
-		}
+	if len(s.d.snapshots) > 0 && s.d.snapshots[0].meta.Index > kept.meta.Index {
+		return fmt.Errorf("write snapshot %s: a newer one is stored", s.meta.ID) // as in a real store
 	}
 	s.d.snapshots = []*snapshot{kept}
 	return nil
