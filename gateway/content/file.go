@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
@@ -98,8 +99,11 @@ func (cr *contentRequest) checkSize(size int64) error {
 	return nil
 }
 
-// unreadable returns the error for a file that exists but is missing a block.
+// unreadable returns the error for a file that exists but is damaged, or is missing a block.
 func unreadable(err error) error {
+	if errors.Is(err, hot.ErrDamaged) {
+		return pages.DamagedFile(err)
+	}
 	if status := statusOf(err); status != http.StatusNotFound &&
 		status != http.StatusInternalServerError {
 		return err

@@ -8,10 +8,14 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 )
 
 // errSizes: the sizes in a file's nodes contradict each other.
 var errSizes = errors.New("the sizes in the file's nodes are wrong")
+
+// ErrDamaged is returned by Read for a node that has both data and links; see readChildren.
+var ErrDamaged = errors.New("a block of the file has both data and links")
 
 // nodeOverhead is the memory that a node uses in addition to its content.
 const nodeOverhead = 256
@@ -27,8 +31,7 @@ const (
 	Directory
 )
 
-// Node is a decoded block. A file node has its own content, followed by its children's. It is
-// immutable.
+// Node is a decoded block. A file node has either its own content or children. It is immutable.
 type Node struct {
 	Kind    Kind
 	Size    int64 // of all content of a file
@@ -38,6 +41,7 @@ type Node struct {
 
 	data     []byte
 	children []child
+	damaged  bool // its content cannot be read
 	weight   uint32
 }
 
@@ -81,16 +85,36 @@ func decode(b blocks.Block) *Node {
 	case kind != unixfs.TFile && kind != unixfs.TRaw, fs.NumChildren() != len(links):
 		return other
 	}
-	n.children = make([]child, len(links))
+	if !n.readChildren(fs, links) {
+		return other
+	}
+	return n
+}
+
+// readChildren sets the children of a file's node, and reports whether its sizes add up.
+//
+// The data of a node with links is never served. Boxo's modifier makes such a node when it extends
+// a file of one block. It then ignores that data, so the data outlives an overwrite or a
+// truncation. A truncation leaves an empty first child, and the children are then the whole file.
+// In any other case the beginning of the file is unknown.
+func (n *Node) readChildren(fs *unixfs.FSNode, links []*ipld.Link) bool {
+	if len(links) == 0 {
+		return uint64(n.Size) == fs.FileSize()
+	}
+	skipped := uint64(len(n.data))
+	n.data, n.Size, n.children = nil, 0, make([]child, len(links))
 	for i, link := range links {
 		n.Size += int64(fs.BlockSize(i))
 		n.children[i] = child{link.Cid, n.Size}
 		if fs.BlockSize(i) > 1<<60 || n.Size < 0 {
-			return other
+			return false
 		}
 	}
-	if uint64(n.Size) != fs.FileSize() {
-		return other
+	if skipped+uint64(n.Size) != fs.FileSize() {
+		return false
 	}
-	return n
+	if skipped > 0 && fs.BlockSize(0) > 0 {
+		n.Size, n.damaged = int64(fs.FileSize()), true
+	}
+	return n.Size >= 0
 }

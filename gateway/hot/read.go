@@ -47,7 +47,7 @@ func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 func (c *Cache) inOneNode(p Part) ([]byte, bool) {
 	for {
 		n, ok := c.inMemory(p.Root)
-		if !ok || n.Size != p.Size {
+		if !ok || n.damaged || n.Size != p.Size {
 			return nil, false
 		}
 		end := p.From + p.Length

@@ -100,6 +100,9 @@ func (s *stream) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		if n.damaged {
+			return nil, ErrDamaged
+		}
 		if n.Size != p.to-p.from {
 			return nil, errSizes
 		}
@@ -132,7 +135,7 @@ func (s *stream) expand(i int) {
 
 // child returns the next child as a part.
 func (it *item) child() *part {
-	from := int64(len(it.node.data))
+	var from int64
 	if it.next > 0 {
 		from = it.node.children[it.next-1].end
 	}

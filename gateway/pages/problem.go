@@ -89,6 +89,14 @@ func WebsiteMistake(err error) error {
 	return &Cause{err, http.StatusInternalServerError, out}
 }
 
+// DamagedFile explains that the blocks of a file do not determine its content.
+func DamagedFile(err error) error {
+	out := newProblem("This file is damaged", "The gateway cannot tell which bytes belong to it.",
+		"If it is your file, store it again.", "Otherwise tell its owner.")
+	out.Detail = err.Error()
+	return &Cause{err, http.StatusUnprocessableEntity, out}
+}
+
 // Unpublished explains that a name does not resolve.
 func Unpublished(err error) *Cause {
 	return &Cause{err, http.StatusNotFound, newProblem("Nothing is published at this address",
