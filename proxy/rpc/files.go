@@ -11,6 +11,7 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -37,6 +38,8 @@ type Files interface {
 	// waits for the acknowledgement; after consensus.ErrConflict the caller repeats the operation.
 	Begin(ctx context.Context) (root *mfs.Root,
 		end func() (commit func(context.Context) error), err error)
+	// DAG returns the blocks for an operation. A read fails if it waits too long for one block.
+	DAG() ipld.DAGService
 	// SetRoot replaces the whole tree, and returns the previous root. After consensus.ErrConflict the
 	// caller repeats the call.
 	SetRoot(ctx context.Context, root cid.Cid) (old cid.Cid, err error)

@@ -46,7 +46,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	var end func() func(context.Context) error
 	var refused error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
-	replay := withFlush(r)
+	replay := a.withSafeWrite(withFlush(r), body)
 	if r.Body != http.NoBody { // kubo treats that value as no input
 		replay.Body = io.NopCloser(body)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -48,6 +49,8 @@ func (f *fakeFiles) SetRoot(ctx context.Context, root cid.Cid) (cid.Cid, error) 
 	}
 	return root, end()(ctx)
 }
+
+func (f *fakeFiles) DAG() ipld.DAGService { return f.node.DAG }
 
 func (f *fakeFiles) Sync(context.Context) error { return f.behind }
 

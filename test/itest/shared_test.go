@@ -67,6 +67,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 	share(t, []sharedTest{
 		{"FilesThroughBalancer", testFilesThroughBalancer},
 		{"FilesAreOneFileSystem", testFilesAreOneFileSystem},
+		{"RandomWritesToFiles", testRandomWritesToFiles},
 		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
 		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
 		{"PublishPins", testPublishPins},

@@ -23,6 +23,10 @@ func (f *Files) operationDAG(noteFailure func(error)) ipld.DAGService {
 	return timeoutDAG{detachedDAG{f.opts.Node.DAG, noteFailure}, f.timeout}
 }
 
+// DAG returns the DAG for the work that an operation does beside its root. Its caller must check
+// all errors.
+func (f *Files) DAG() ipld.DAGService { return f.operationDAG(func(error) {}) }
+
 // detachedDAG keeps storing nodes after a root's context is cancelled, because closing a root
 // writes nodes.
 type detachedDAG struct {
