@@ -40,7 +40,8 @@ func ExposeLateErrors(logger *slog.Logger, next http.Handler) http.Handler {
 			fault.WriteREST(w, http.StatusInternalServerError, errors.New(late))
 			return
 		}
-		if r.Context().Err() == nil { // otherwise the client has disconnected
+		// A client that has disconnected is no news, and Writes logs the failure of a write.
+		if r.Context().Err() == nil && !fault.Watched(r.Context()) {
 			logger.WarnContext(r.Context(), "response aborted", "method", r.Method, "path", path,
 				"error", late)
 		}

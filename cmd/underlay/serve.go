@@ -27,6 +27,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/shared/cdn"
 	"github.com/underlay/underlay/peer/shared/denylist"
+	"github.com/underlay/underlay/proxy"
 )
 
 // daemon is a running peer with its gateway and APIs. serve fills it from top to bottom.
@@ -39,6 +40,7 @@ type daemon struct {
 	listeners *listenerSet
 	state     *peerstate.Tracker
 	meter     *meter.Meter
+	writes    *proxy.Writes
 	gateway   *gateway.Gateway
 	peer      *peer.Peer
 	node      *kuboconfig.Config // as of startup
@@ -65,6 +67,7 @@ type task = func(context.Context) error
 func (pr *process) serve(ctx context.Context) (err error) {
 	d := &daemon{process: pr, conf: *pr.settings.current.Load(), meter: meter.New(version()),
 		state: peerstate.New(peerstate.Starting), reloaded: make(chan struct{}, 1)}
+	d.writes = proxy.NewWrites(d.log(logging.API), d.meter.CountWrite)
 	if err := d.readSecrets(); err != nil {
 		return cli.UsageError{Err: err}
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/underlay/underlay/cmd/underlay/meter"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/feature/s3"
@@ -37,7 +38,7 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 	if d.certs != nil {
 		secure = d.certs.Config()
 	}
-	start := func(l net.Listener, name string, public bool, h http.Handler) {
+	start := func(l net.Listener, name string, public bool, describe proxy.Describe, h http.Handler) {
 		if l == nil {
 			return
 		}
@@ -45,7 +46,8 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		if !public {
 			stalls.MayPause = rest.MayPause
 		}
-		server := proxy.NewServer(l, secure, d.instrument(name, public, d.shedClients(h)),
+		h = d.writes.Watch(describe, d.shedClients(h))
+		server := proxy.NewServer(l, secure, d.instrument(name, public, h),
 			d.conf.ShutdownTimeout/2, stalls, d.log(logging.HTTP))
 		s.all = append(s.all, server)
 		s.serves = append(s.serves, startTask(ctx, server.Serve))
@@ -54,11 +56,11 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		return proxy.ExposeLateErrors(d.log(logging.API),
 			d.onceOpen(next, console.Dialect(accounts.Private).Unavailable))
 	}
-	start(d.listeners.api, "api", false, private(&s.api))
-	start(d.listeners.rest, "api", false, private(&s.rest))
-	start(d.listeners.psa, "api", false, d.onceOpen(&s.psa,
-		accounts.Dialect(accounts.Pinning).Unavailable))
-	start(d.listeners.s3, "s3", true, d.s3Listener(&s.s3))
+	start(d.listeners.api, "api", false, meter.PrivateWrite, private(&s.api))
+	start(d.listeners.rest, "api", false, meter.PrivateWrite, private(&s.rest))
+	start(d.listeners.psa, "api", false, meter.PinningWrite,
+		d.onceOpen(&s.psa, accounts.Dialect(accounts.Pinning).Unavailable))
+	start(d.listeners.s3, "s3", true, meter.S3Write(d.conf.S3.Domain), d.s3Listener(&s.s3))
 	return s
 }
 
@@ -69,7 +71,13 @@ func (d *daemon) membersServer() *httpserver.Server {
 	members = d.uploads.Admit(members, forwardedCost, accounts.Private)
 	stalls := httpserver.StallOptions{Timeout: stallTimeout(d.conf.API),
 		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
-	return proxy.NewServer(calls, nil, d.instrument("members", false, d.guard.WrapMembers(members)),
+	members = d.writes.Watch(func(r *http.Request) (api, path string) {
+		if !isForwarded(r) {
+			return "", ""
+		}
+		return meter.PrivateWrite(r)
+	}, d.guard.WrapMembers(members))
+	return proxy.NewServer(calls, nil, d.instrument("members", false, members),
 		d.conf.ShutdownTimeout/4, stalls, d.logger)
 }
 

@@ -231,6 +231,46 @@ tests:
             exp_annotations:
               summary: "10% of the changes of cluster prod fail."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#writes-fail
+  - name: UnderlayWritesFail although all commits succeed
+    interval: 1m
+    input_series:
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="s3", outcome="failed"}', values: '0+6x20'}
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="ok"}', values: '0+54x20'}
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="refused"}', values: '0+9000x20'}
+    alert_rule_test:
+      - alertname: UnderlayWritesFail
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod}
+            exp_annotations:
+              summary: "10% of the changes of cluster prod fail."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#writes-fail
+  - name: UnderlayWritesFail with one write in a quarter of an hour, until one succeeds
+    interval: 1m
+    input_series:
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="failed"}', values: '0x60 1x14 2x14 3x30'}
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="ok"}', values: '0x100 1x20'}
+    alert_rule_test:
+      - {alertname: UnderlayWritesFail, eval_time: 89m, exp_alerts: []}
+      - alertname: UnderlayWritesFail
+        eval_time: 99m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod}
+            exp_annotations:
+              summary: "100% of the changes of cluster prod fail."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#writes-fail
+      - {alertname: UnderlayWritesFail, eval_time: 102m, exp_alerts: []}
+  - name: UnderlayWritesFail ignores the mistakes of clients, and a single failure
+    interval: 1m
+    input_series:
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="refused"}', values: '0+60x20'}
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rest", outcome="abandoned"}', values: '0+60x20'}
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="ok"}', values: '0x20'}
+      - {series: 'underlay_writes_total{cluster="prod", instance="one", api="rpc", outcome="failed"}', values: '0x5 1x15'}
+    alert_rule_test:
+      - {alertname: UnderlayWritesFail, eval_time: 10m, exp_alerts: []}
+      - {alertname: UnderlayWritesFail, eval_time: 11m, exp_alerts: []}
+      - {alertname: UnderlayWritesFail, eval_time: 12m, exp_alerts: []}
   - name: UnderlayPinsStuck
     interval: 1m
     input_series:

@@ -90,9 +90,12 @@ groups:
         annotations:
           summary: "1 % of the changes of cluster {{ $labels.cluster }} take longer than {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#writes-are-slow
+      # The lines cover the writes of clients, a cluster with few of them, and all commits.
       - alert: UnderlayWritesFail
         expr: |
-          sum by (cluster) (rate(underlay_state_operations_total{outcome="failed"}[5m])) / sum by (cluster) (rate(underlay_state_operations_proposed_total[5m])) > 0.01
+          sum by (cluster) (rate(underlay_writes_total{outcome="failed"}[5m])) / sum by (cluster) (rate(underlay_writes_total{outcome=~"ok|failed"}[5m])) > 0.01
+          or sum by (cluster) (rate(underlay_writes_total{outcome="failed"}[1h])) / sum by (cluster) (rate(underlay_writes_total{outcome=~"ok|failed"}[1h])) == 1 and sum by (cluster) (increase(underlay_writes_total{outcome="failed"}[1h])) > 2.5
+          or sum by (cluster) (rate(underlay_state_operations_total{outcome="failed"}[5m])) / sum by (cluster) (rate(underlay_state_operations_proposed_total[5m])) > 0.01
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -248,6 +249,7 @@ func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request,
 	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.Full(), access.IsLongRunning(r))
 	defer func() {
 		if end() {
+			fault.Report(r.Context(), refuse(http.StatusUnauthorized, "the credential was revoked"))
 			panic(http.ErrAbortHandler)
 		}
 	}()

@@ -85,6 +85,7 @@ func Pinning(w http.ResponseWriter, _ *http.Request, status int, err error) {
 
 // refuse sends a refusal.
 func (d Dialect) refuse(w http.ResponseWriter, r *http.Request, f *refusal) {
+	fault.Report(r.Context(), f)
 	if f.wait > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(f.wait.Seconds()))))
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -63,6 +64,8 @@ func commandRequest(ctx context.Context, name string, options url.Values) *http.
 // invoke stores the raw response body in it. Any other non-nil out is decoded from the body as
 // JSON.
 func invoke(h http.Handler, r *http.Request, out any) (err error) {
+	var watch fault.Watch // the console may overlook this failure, so it is not its request's yet
+	r = r.WithContext(watch.Attach(r.Context()))
 	defer func() {
 		// net/http also compares this panic value with == rather than errors.Is.
 		if p := recover(); p == http.ErrAbortHandler {
@@ -74,12 +77,12 @@ func invoke(h http.Handler, r *http.Request, out any) (err error) {
 	}()
 	w := request.Record(h, r)
 	if w.Status >= http.StatusMultipleChoices {
-		return fault.KuboOf(&http.Response{
+		return withBlame(&watch, fault.KuboOf(&http.Response{
 			StatusCode: w.Status, Status: http.StatusText(w.Status), Body: io.NopCloser(&w.Body),
-		})
+		}))
 	}
 	if late := w.Header().Get(fault.StreamError); late != "" {
-		return errors.New(late)
+		return withBlame(&watch, errors.New(late))
 	}
 	switch out := out.(type) {
 	case nil:
@@ -91,4 +94,16 @@ func invoke(h http.Handler, r *http.Request, out any) (err error) {
 		}
 	}
 	return nil
+}
+
+// withBlame marks the error in an API's response as a refusal, unless it is a failure of the
+// cluster that no other member has counted.
+func withBlame(watch *fault.Watch, err error) error {
+	status := fault.Status(err)
+	reported, delegated := watch.Reported()
+	unexplained := reported.Err == nil && !delegated && status > http.StatusInternalServerError
+	if reported.Outcome == fault.Failed || unexplained {
+		return err
+	}
+	return httperr.Refusal(status, err)
 }

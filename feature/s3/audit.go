@@ -48,15 +48,20 @@ func (c *call) summary() string {
 // RedactKey takes the key of an object out of the log line and the span of a request, until the
 // handler knows that its bucket has no private objects. domain is Options.Domain.
 func RedactKey(r *http.Request, domain string) {
+	request.SetPath(r.Context(), PathWithoutKey(r, domain))
+}
+
+// PathWithoutKey returns the path of a request for a log, without the key of its object.
+func PathWithoutKey(r *http.Request, domain string) string {
 	h := Handler{o: HandlerOptions{Domain: domain}}
 	if h.Target(r) != "object" {
-		return
+		return r.URL.Path
 	}
 	bucket, inHost := h.hostBucket(r)
 	if !inHost {
 		bucket, _, _ = strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	}
-	request.SetPath(r.Context(), "/"+bucket+"/")
+	return "/" + bucket + "/"
 }
 
 // logKeyUnlessPrivate decides whether the logs have the key of the request's object.

@@ -43,6 +43,7 @@ type call struct {
 	reply       any             // replaces versitygw's document in a successful response
 	action      string          // the operation, once versitygw has responded
 	routeErr    error           // the error in versitygw's response
+	cause       error           // the last error of the cluster, before its translation
 
 	retentions map[versionID]buckets.Lock // the retentions that versitygw has read
 

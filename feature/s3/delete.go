@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/xml"
+	"net/http"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -15,6 +16,7 @@ import (
 	"github.com/versity/versitygw/s3response"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 func (c *call) deletion(key, version, match *string, modified *time.Time,
@@ -90,6 +92,10 @@ func (store) DeleteObjects(ctx context.Context,
 				out.Error = append(out.Error,
 					s3err.ObjectDeleteError(&d.Key, optional(d.Version), c.translate(d.Refused, b.Name)))
 			}
+		}
+		if len(out.Error) > 0 { // the status is 200
+			fault.Report(c.ctx, cmp.Or(c.cause,
+				fault.Errorf(http.StatusForbidden, "%d objects were not deleted", len(out.Error))))
 		}
 		return out, nil
 	})

@@ -59,10 +59,14 @@ func (c *call) translate(err error, bucket string) error {
 	case buckets.ErrLocked:
 		return s3err.GetAPIError(s3err.ErrObjectLocked)
 	}
-	if fault.Status(err) == http.StatusInternalServerError {
+	failure := byStatus(err)
+	if c.cause = err; failure.HTTPStatusCode != fault.Status(err) {
+		c.cause = fault.With(failure.HTTPStatusCode, err)
+	}
+	if fault.Status(err) == http.StatusInternalServerError && !fault.Watched(c.ctx) {
 		c.o.Logger.ErrorContext(c.ctx, "an S3 request failed", "bucket", bucket, "error", err)
 	}
-	return byStatus(err)
+	return failure
 }
 
 // byStatus converts an error by its HTTP status.

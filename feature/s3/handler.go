@@ -122,6 +122,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, value := range resp.Header.All() {
 		c.setHeader(string(name), string(value))
 	}
+	if resp.StatusCode() >= http.StatusBadRequest {
+		fault.Report(r.Context(), c.cause)
+	}
 	if resp.StatusCode() == http.StatusServiceUnavailable {
 		c.setHeader("Retry-After", fault.RetryAfter)
 		c.setHeader("Cache-Control", "no-store")

@@ -9,8 +9,10 @@ import (
 )
 
 // Unavailable sends the refusal of a peer whose state does not allow a request.
-func Unavailable(w http.ResponseWriter, _ *http.Request, s *peerstate.State) {
-	failure := byStatus(fault.With(http.StatusServiceUnavailable, s.PublicError()))
+func Unavailable(w http.ResponseWriter, r *http.Request, s *peerstate.State) {
+	err := fault.With(http.StatusServiceUnavailable, s.PublicError())
+	fault.Report(r.Context(), err)
+	failure := byStatus(err)
 	w.Header().Set("Content-Type", "application/xml")
 	w.Header().Set("Retry-After", fault.RetryAfter)
 	w.Header().Set("Cache-Control", "no-store")

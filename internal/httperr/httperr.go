@@ -8,7 +8,19 @@ package httperr
 import "errors"
 
 // With attaches a status to err without changing its text.
-func With(status int, err error) error { return &withStatus{err, status} }
+func With(status int, err error) error { return &withStatus{error: err, status: status} }
+
+// Refusal is With for an error that is no fault of the cluster, although its status is 500 or more.
+// A write that ends with it does not alert the operator.
+func Refusal(status int, err error) error {
+	return &withStatus{error: err, status: status, refusal: true}
+}
+
+// IsRefusal reports whether err has its status from Refusal.
+func IsRefusal(err error) bool {
+	own, ok := errors.AsType[*withStatus](err)
+	return ok && own.refusal
+}
 
 // Status returns the status that err or one of its causes has, or 0.
 func Status(err error) int {
@@ -21,7 +33,8 @@ func Status(err error) int {
 
 type withStatus struct {
 	error
-	status int
+	status  int
+	refusal bool
 }
 
 func (e *withStatus) Unwrap() error   { return e.error }

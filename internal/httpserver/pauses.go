@@ -35,12 +35,20 @@ func SharesWindow(ctx context.Context) bool {
 	return via.conn != nil && via.conn.requests.bodies() > 1
 }
 
+// Stalled reports whether the client of the request that ctx belongs to has paused for too long
+// within the body. With HTTP/2 that does not cancel ctx.
+func Stalled(ctx context.Context) bool {
+	limits, ok := ctx.Value(limitsKey{}).(*stallLimits)
+	return ok && limits.stalled.Load()
+}
+
 type limitsKey struct{}
 
 // stallLimits are the limits of one request.
 type stallLimits struct {
 	timeout time.Duration
 	hasBody bool
+	stalled atomic.Bool            // a read of the body has timed out
 	allowed atomic.Pointer[Pauses] // nil: only the timeout applies
 }
 

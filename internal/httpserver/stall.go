@@ -115,6 +115,7 @@ func (b *timedBody) Read(p []byte) (n int, _ error) {
 	b.setDeadline(time.Now().Add(timeout))
 	n, b.err = b.ReadCloser.Read(p)
 	if errors.Is(b.err, os.ErrDeadlineExceeded) {
+		b.limits.stalled.Store(true)
 		b.err = fmt.Errorf("the client has sent nothing for %s: %w", timeout, b.err)
 		return n, b.err
 	}

@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -62,6 +63,9 @@ func eachProtocol(t *testing.T, cases map[string]stallCase, f func(*testing.T, s
 
 func readBody(_ http.ResponseWriter, r *http.Request, _ time.Duration) error {
 	_, err := io.Copy(io.Discard, r.Body)
+	if Stalled(r.Context()) != errors.Is(err, os.ErrDeadlineExceeded) {
+		panic(fmt.Sprintf("Stalled is %t after the error %v", Stalled(r.Context()), err))
+	}
 	return err
 }
 

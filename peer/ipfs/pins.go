@@ -31,7 +31,7 @@ import (
 )
 
 // ErrNoProgress reports a fetch that has received no new block for too long.
-var ErrNoProgress = httperr.With(http.StatusGatewayTimeout,
+var ErrNoProgress = httperr.Refusal(http.StatusGatewayTimeout,
 	errors.New("no peer has sent a missing block"))
 
 const (

@@ -108,7 +108,7 @@ func defaultRow() Row { return Row{Needs: Admin} }
 // route must not require fewer scopes. Handlers redirect them.
 func (t *Table) Row(r *http.Request) (row Row, known bool) {
 	p := r.URL.Path
-	if clean := path.Clean("/" + p); clean != p && clean+"/" != p {
+	if clean := path.Clean(p); !path.IsAbs(p) || clean != p && clean+"/" != p {
 		return defaultRow(), false
 	}
 	if command, ok := strings.CutPrefix(p, CommandPath); ok {

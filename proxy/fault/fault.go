@@ -1,6 +1,7 @@
 // Package fault turns results and errors into HTTP responses. [Status] maps an error to a status
 // for all private APIs, [Code] maps it to a code for the REST API, and the Write functions write it
-// in the form of each API. [Handler] is the common form of their routes.
+// in the form of each API. [Handler] is the common form of their routes. [Judge] decides whose
+// fault a failed write is.
 package fault
 
 import (

@@ -33,9 +33,14 @@ func NotAllowed(w http.ResponseWriter, r *http.Request, allowed []string) error 
 	return Errorf(http.StatusMethodNotAllowed, "method %s not allowed", r.Method)
 }
 
-// Log logs the error of a request, and returns its status. Only server errors are warnings.
+// Log logs the error of a request, and returns its status. Only server errors are warnings. The
+// error of a write goes to [Report] instead.
 func Log(logger *slog.Logger, message string, r *http.Request, err error) (status int) {
 	status = Status(err)
+	if Watched(r.Context()) {
+		Report(r.Context(), err)
+		return status
+	}
 	level := slog.LevelDebug
 	if status >= http.StatusInternalServerError && r.Context().Err() == nil {
 		level = slog.LevelWarn

@@ -53,8 +53,10 @@ func NewRouter(peers link.Members, local, cluster http.Handler, logger *slog.Log
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {
 			w.Header().Set(Header, peers.ID().String())
-			fault.WriteKubo(w, http.StatusServiceUnavailable, fmt.Errorf("peer %s cannot be reached: %w",
-				r.Header.Get(Header), err))
+			err = fault.Errorf(http.StatusServiceUnavailable, "peer %s cannot be reached: %w",
+				r.Header.Get(Header), err)
+			fault.Report(r.Context(), err)
+			fault.WriteKubo(w, http.StatusServiceUnavailable, err)
 		},
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 	}
@@ -110,6 +112,7 @@ func (rt *Router) send(on route, w http.ResponseWriter, r *http.Request) {
 	r = r.Clone(r.Context())
 	r.URL.Host = on.via.String()
 	r.Header.Set(Header, on.to.String())
+	fault.Delegate(r.Context()) // only that peer knows the cause of a failure
 	rt.forward.ServeHTTP(w, r)
 }
 

@@ -106,6 +106,7 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	batches := start(ctx, bulkInFlight-1, h.runBatches(body)) // the loop below holds one more
 	for b := range batches.items {
 		<-b.done
+		fault.ReportPart(r.Context(), b.errs)
 		for i, result := range b.results {
 			if !lines.write(result, i == len(b.results)-1) {
 				cancel()
@@ -150,6 +151,7 @@ type bulkBatch struct {
 	changes       []pinset.Op
 	resultIndexes []int // the index of each change in results
 	results       []api.BulkResult
+	errs          []error                 // of the changes, and of the lines that are none
 	cids          map[clusterapi.Cid]bool // the CIDs in changes
 	bytes         int                     // the total length of the lines
 	done          chan struct{}           // closed when the results are complete
@@ -179,6 +181,7 @@ func (b *bulkBatch) run(ctx context.Context, pinset Cluster) {
 	}); err != nil {
 		errs = slices.Repeat([]error{err}, len(b.changes))
 	}
+	b.errs = append(b.errs, errs...)
 	for i, err := range errs {
 		result := &b.results[b.resultIndexes[i]]
 		result.Status = http.StatusOK
@@ -197,9 +200,7 @@ func (b *bulkBatch) add(number int, line []byte) {
 		result.Cid = change.Cid.String()
 	}
 	if err != nil {
-		result.Status = http.StatusBadRequest
-		result.Error = err.Error()
-		b.results = append(b.results, result)
+		b.refuse(result, err)
 		return
 	}
 	op := pinset.UnpinOp(change.Cid.Cid)
@@ -210,6 +211,13 @@ func (b *bulkBatch) add(number int, line []byte) {
 	b.changes = append(b.changes, op)
 	b.resultIndexes = append(b.resultIndexes, len(b.results))
 	b.results = append(b.results, result)
+}
+
+// refuse adds the result of a line that is no valid change.
+func (b *bulkBatch) refuse(result api.BulkResult, err error) {
+	result.Status, result.Error = http.StatusBadRequest, err.Error()
+	b.results = append(b.results, result)
+	b.errs = append(b.errs, fault.With(result.Status, err))
 }
 
 func parseBulk(line []byte) (bulkChange, error) {
@@ -250,8 +258,7 @@ func readBulk(body io.Reader, take func(*bulkBatch) bool) {
 			err = fmt.Errorf("line is longer than %d bytes; the rest was not read", bulkLine)
 			fallthrough
 		default:
-			batch.results = append(batch.results,
-				api.BulkResult{Line: number, Status: http.StatusBadRequest, Error: err.Error()})
+			batch.refuse(api.BulkResult{Line: number}, err)
 		}
 		if len(batch.results) > 0 && (err != nil || batch.full() || !hasBufferedLine(in)) {
 			if !take(batch) {

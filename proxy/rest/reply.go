@@ -122,8 +122,7 @@ func Stream[T any](logger *slog.Logger, w http.ResponseWriter, r *http.Request,
 		w.Header().Set(http.TrailerPrefix+fault.StreamStatus, strconv.Itoa(status))
 		w.Header().Set(http.TrailerPrefix+fault.StreamCode, string(fault.Code(status, s.err)))
 	}
-	logger.Warn("REST stream failed", "method", r.Method, "path", r.URL.Path, "sent", lines.sent,
-		"error", s.err)
+	fault.Log(logger, "REST stream failed", r, s.err)
 	return nil
 }
 

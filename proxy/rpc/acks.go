@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ type acks struct {
 	awaits        []func(context.Context) error
 	atEnd         []func() // called when the request ends
 	failureStatus int      // response status if the command fails; 0: the command's own
+	cause         error    // the cluster's error, which kubo's command may lose; nil: none
 	adds          bool     // the command is an add, which stores whole DAGs
 	files         bool     // the command uses the files
 
@@ -90,7 +92,9 @@ func NoteFailure(ctx context.Context, err error) error {
 	a, ok := acksOf(ctx)
 	if status := fault.Status(err); ok && err != nil && (status > http.StatusInternalServerError ||
 		status == http.StatusForbidden) {
-		a.refuseWith(ctx, status)
+		a.refuseWith(ctx, status, err)
+	} else if ok && errors.As(err, new(syscall.Errno)) { // such as an I/O error of a disk
+		a.noteCause(err)
 	}
 	if ok && a.files && errors.Is(err, syscall.ENOSPC) && !errors.Is(err, errFilesNeedSpace) {
 		return fmt.Errorf("%w (%w)", err, errFilesNeedSpace)
@@ -100,12 +104,26 @@ func NoteFailure(ctx context.Context, err error) error {
 
 // refuseWith records the status of a failure. A command cancels its other work after a failure, so
 // cancelled work does not replace an earlier status.
-func (a *acks) refuseWith(ctx context.Context, status int) {
+func (a *acks) refuseWith(ctx context.Context, status int, cause error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.failureStatus == 0 || !errors.Is(ctx.Err(), context.Canceled) {
-		a.failureStatus = status
+		a.failureStatus, a.cause = status, cause
 	}
+}
+
+// noteCause records an error of the cluster that does not change the status.
+func (a *acks) noteCause(cause error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.cause = cmp.Or(a.cause, cause)
+}
+
+// failure returns the error recorded by NoteFailure, or nil.
+func (a *acks) failure() error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.cause
 }
 
 // errFilesNeedSpace explains why a full peer refuses a change of the files, although others have

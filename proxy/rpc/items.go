@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // The output of a command is short until it exceeds one of these limits.
@@ -94,4 +97,18 @@ func itemError(line []byte) string {
 		return ""
 	}
 	return cmp.Or(item.Error, item.Msg, item.Text)
+}
+
+// rootError returns the error in a line of the output of dag/import, or nil. That command succeeds
+// even if it cannot pin a root.
+func rootError(line []byte) error {
+	var item struct {
+		Root struct {
+			PinErrorMsg string `json:"PinErrorMsg"`
+		} `json:"Root"`
+	}
+	if json.Unmarshal(line, &item) != nil || item.Root.PinErrorMsg == "" {
+		return nil
+	}
+	return httperr.Refusal(http.StatusInternalServerError, errors.New(item.Root.PinErrorMsg))
 }

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"maps"
@@ -30,7 +31,7 @@ func withAcks(next http.Handler) http.Handler {
 		}
 		a := &heldResponse{
 			ResponseWriter: w, acks: pending, hold: !upload.CanStream(r), upload: r.ContentLength != 0,
-			proxied: access.ThroughProxy(r), reads: traits.reads,
+			proxied: access.ThroughProxy(r), reads: traits.reads, imports: commandOf(r) == "dag/import",
 			connection: w.Header().Values("Connection"),
 		}
 		a.items = a.proxied && failsAfterItems(r)
@@ -45,6 +46,10 @@ func withAcks(next http.Handler) http.Handler {
 		if !a.failed() {
 			err = pending.wait(r.Context())
 		}
+		if a.failed() || a.rootErr != nil {
+			fault.Report(r.Context(), cmp.Or(pending.failure(), a.rootErr))
+		}
+		fault.Report(r.Context(), err)
 		a.finish(body, err)
 	})
 }
@@ -74,6 +79,8 @@ type heldResponse struct {
 	proxied    bool     // the request came through a proxy
 	reads      bool     // the command only reads content
 	items      bool     // a failure includes the errors in the output
+	imports    bool     // the command is dag/import
+	rootErr    error    // the first root that dag/import could not pin
 	connection []string // the original Connection header, which a draining server sets
 }
 
@@ -95,6 +102,9 @@ func (r *heldResponse) WriteHeader(status int) {
 // Write implements http.ResponseWriter.
 func (r *heldResponse) Write(p []byte) (int, error) {
 	r.WriteHeader(http.StatusOK)
+	if r.imports && r.rootErr == nil {
+		r.rootErr = rootError(p)
+	}
 	if _, err := r.write(r.short.pass(p)); err != nil {
 		return 0, err
 	}

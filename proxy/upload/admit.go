@@ -33,6 +33,7 @@ func (b *Budget) Admit(next http.Handler, maxCost func(*http.Request) int64,
 			w.Header().Set("Connection", "close") // or the server would first wait for more of the body
 		}
 		w.Header().Set("Retry-After", fault.RetryAfter)
+		fault.Report(r.Context(), fault.With(http.StatusServiceUnavailable, err))
 		refuse(w, r, http.StatusServiceUnavailable, err)
 	})
 }

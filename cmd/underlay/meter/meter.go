@@ -38,7 +38,10 @@ type Meter struct {
 	History *metrics.History
 
 	requests *metrics.Requests
+	writes   *prometheus.CounterVec
 	costs    *prometheus.Registry // a small part of Registry
+	// unsampled has the series that History does not need. An idle peer never gathers them.
+	unsampled *prometheus.Registry
 	// ofAccounts has the series that name resources of accounts. Tenants do not see them.
 	ofAccounts *prometheus.Registry
 	sampling   syncs.Gate // owns the goroutines of the collectors that read a disk
@@ -46,9 +49,10 @@ type Meter struct {
 
 // New returns a meter for this version of the program.
 func New(version string) *Meter {
-	own := prometheus.NewRegistry()
+	own, unsampled := prometheus.NewRegistry(), prometheus.NewRegistry()
 	m := &Meter{Registry: own, Boxo: prometheus.NewRegistry(), Consensus: observers(own),
 		History: metrics.NewHistory(own, historyLines()...), requests: metrics.NewRequests(own),
+		unsampled: unsampled, writes: newWrites(unsampled),
 		costs: prometheus.NewRegistry(), ofAccounts: prometheus.NewRegistry()}
 	revision := "unknown"
 	if build, ok := debug.ReadBuildInfo(); ok {
@@ -172,7 +176,7 @@ const maxScrapes = 4
 // sites. /metrics?only=costs has only the counts of work and the progress of the log and the pins,
 // because a whole scrape costs more than the operations that these count.
 func (m *Meter) Handler(logger *slog.Logger) http.Handler {
-	all := prometheus.Gatherers{m.Registry, // the node uses the global registry
+	all := prometheus.Gatherers{m.Registry, m.unsampled, // the node uses the global registry
 		metrics.Host{Name: "ipfs", From: prometheus.DefaultGatherer},
 		metrics.Host{Name: "ipfs", From: m.Boxo}}
 	mux := http.NewServeMux()
@@ -239,6 +243,7 @@ const (
 	apiREST    = "rest"
 	apiPSA     = "psa"
 	apiS3      = "s3"
+	apiConsole = "console" // only for writes; its requests count as apiREST
 )
 
 // psaPath is the path of the pinning service on api.listen.

@@ -97,7 +97,7 @@ var (
 	// ErrClosed reports a call during Close.
 	ErrClosed = errors.New("the files are closing")
 	// errBlockTimeout aborts an operation that waits too long for missing blocks.
-	errBlockTimeout = httperr.With(http.StatusGatewayTimeout,
+	errBlockTimeout = httperr.Refusal(http.StatusGatewayTimeout,
 		errors.New("no peer sends the blocks that the operation needs"))
 )
 

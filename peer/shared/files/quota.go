@@ -16,7 +16,7 @@ import (
 // files count against no quota, so an owner with a quota can only rearrange or shrink them.
 func checkMayGrow(ctx context.Context) error {
 	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && a.FilesAccount() == "" {
-		return httperr.With(http.StatusInsufficientStorage, fmt.Errorf("over quota: your account is "+
+		return httperr.Refusal(http.StatusInsufficientStorage, fmt.Errorf("over quota: your account is "+
 			"limited to %d bytes (max_bytes), so it may not enlarge the shared files, which count against "+
 			"no quota", a.MaxBytes))
 	}
