@@ -159,7 +159,11 @@ func (a API) RepoGCLocal(ctx context.Context) (clusterapi.RepoGC, error) {
 	return found, ctx.Err()
 }
 
-// RecoverLocal retries a failed pin on this peer.
+// RetryMissing asks the cluster again for the pins that this peer lacks. Those that have changed
+// after a log index go first.
+func (a API) RetryMissing(index uint64) { a.peer.reconciler.RetryMissing(index) }
+
+// RecoverLocal retries a failed or waiting pin on this peer.
 func (a API) RecoverLocal(ctx context.Context, c clusterapi.Cid) (clusterapi.PinInfo, error) {
 	if _, err := a.PinGet(ctx, c); err != nil {
 		return clusterapi.PinInfo{}, err

@@ -163,10 +163,8 @@ func (s *sourceReader) open(ready func()) (err error) {
 	return nil
 }
 
-// retryPins retries this peer's failed pins now, instead of after their backoff.
-func (s *sourceReader) retryPins() {
-	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(clusterapi.PinInfo) error { return nil })
-}
+// retryPins retries this peer's missing pins now, instead of after their backoff or their search.
+func (s *sourceReader) retryPins() { s.b.peer.API().RetryMissing(s.After) }
 
 // awaitChange returns when damage is found, a missing pack is back, or the source reader is
 // cancelled.

@@ -20,6 +20,8 @@ import (
 const (
 	statusBatchSize = 4096 // pins in one status request to the holders
 	statusWorkers   = 2    // the maximum number of concurrent status requests
+	// retryQueuedAfter is the time without progress after which queued pins are retried.
+	retryQueuedAfter = 2 * time.Second
 )
 
 // awaitHolders waits until the holders have all pending pins. After r.stallTimeout without
@@ -69,8 +71,7 @@ func (r *run) watchHolders() *holderWatch {
 // poll returns the pins that are still under-replicated.
 func (w *holderWatch) poll(ctx context.Context, pins []clusterapi.Cid) ([]clusterapi.Cid, error) {
 	left, err := w.r.underReplicated(ctx, pins, func(c clusterapi.Cid, s pinstatus.Summary) error {
-		// Retry a failed pin once right away, because its holders' backoff may be long.
-		if s.Any(clusterapi.TrackerStatusPinError) && !w.retried[c] {
+		if !w.retried[c] && w.needsRetry(ctx, c, s) {
 			w.retried[c] = true
 			_, _ = w.r.o.Recover(ctx, c) // errors are ignored: the next poll shows the pin's status
 		}
@@ -84,6 +85,20 @@ func (w *holderWatch) poll(ctx context.Context, pins []clusterapi.Cid) ([]cluste
 		w.lastProgress = time.Now()
 	}
 	return left, err
+}
+
+// needsRetry reports whether the holders of a pin would take long to try again by themselves. They
+// have failed, or the pin waits for a search although the move has brought its content.
+func (w *holderWatch) needsRetry(ctx context.Context, c clusterapi.Cid, s pinstatus.Summary) bool {
+	if s.Any(clusterapi.TrackerStatusPinError) {
+		return true
+	}
+	if !s.Any(clusterapi.TrackerStatusPinQueued) || w.idle() < retryQueuedAfter {
+		return false
+	}
+	root := clusterapi.PinWithOpts(c, clusterapi.PinOptions{Mode: clusterapi.PinModeDirect})
+	here, _ := w.r.o.Local.IsSingleStoredBlock(ctx, root) // the next poll asks again
+	return here
 }
 
 // idle returns the time since the last progress.

@@ -27,11 +27,7 @@ func TestUnavailablePins(t *testing.T) {
 	u := c.shell()
 	u.must("--api", first.API, "copies", "2")
 	c.addThroughEach()
-	pinned := 0
-	c.must(nil, first.PinMany(func() (string, bool) {
-		pinned++
-		return fmt.Sprintf(`{"cid": %q}`, missingCIDOf(fmt.Sprint(pinned))), pinned <= c.dead
-	}))
+	c.must(nil, first.pinMissing(c.dead))
 	c.addThroughEach()
 	c.expectCounts()
 	unfinished := u.must("--api", second.API, "pin", "ls", "--quiet", "--status=error,queued,pinning")

@@ -212,13 +212,14 @@ func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 	var wait, all bool
 	cmd := &cobra.Command{
 		Use:   "recover NAME|CID...|--all",
-		Short: "Retry failed pins now",
-		Long: "Retry failed pins now, not after the next pause. To repair a cluster that has lost most " +
-			"of its peers, see \"underlay recover-majority\".",
+		Short: "Retry failed or waiting pins now",
+		Long: "Retry failed pins now, not after the next pause. A pin that waits for its turn to be " +
+			"searched goes first. To repair a cluster that has lost most of its peers, " +
+			"see \"underlay recover-majority\".",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: g.Completion(completePins),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "retry all failed pins")
+	cmd.Flags().BoolVar(&all, "all", false, "retry all failed and waiting pins")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if all == (len(args) > 0) {

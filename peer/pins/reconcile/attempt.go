@@ -19,6 +19,7 @@ const maxIdle = 64
 var (
 	errUnwanted = errors.New("the pinset no longer wants it here")
 	errReplaced = errors.New("the fetch of its next version needs it")
+	errRestart  = errors.New("the members are asked again first")
 )
 
 // dispatch starts an attempt for each queued CID, using one slot each. It reuses the goroutines of
@@ -79,13 +80,28 @@ func (r *Reconciler) dispatchSearches(ctx context.Context, g *errgroup.Group, la
 			lane.done()
 			continue
 		}
-		g.Go(func() error {
-			a := attempt{Reconciler: r, cid: c, lane: lane, release: func() {}}
-			err := a.run(ctx)
-			r.endAttempt(ctx, c, err)
-			lane.finish(errors.Is(err, ipfs.ErrNoProgress))
-			return nil
-		})
+		g.Go(func() error { r.search(ctx, c, lane); return nil })
+	}
+}
+
+// search makes one attempt with the wider network. The caller has taken c, and a slot of the lane.
+func (r *Reconciler) search(ctx context.Context, c cid.Cid, lane *searchLane) {
+	a := attempt{Reconciler: r, cid: c, lane: lane, release: func() {}}
+	err := a.run(ctx)
+	if errors.Is(err, errRestart) {
+		r.setStatus(c, clusterapi.TrackerStatusPinQueued)
+		r.queue.done(c)
+		lane.done()
+		return
+	}
+	r.endAttempt(ctx, c, err)
+	switch {
+	case errors.Is(err, ipfs.ErrNoProgress):
+		lane.finish(inVain)
+	case a.extended:
+		lane.finish(foundLate)
+	default:
+		lane.finish(foundSoon)
 	}
 }
 
@@ -108,6 +124,8 @@ type attempt struct {
 	fetched clusterapi.Pin // the pin whose blocks are all here; undefined before a fetch
 	base    clusterapi.Cid // the local pin whose blocks that fetch has skipped; may be undefined
 	next    cid.Cid        // the version that has replaced this removed one; may be undefined
+
+	extended bool // the search for a block has run beyond its short timeout
 }
 
 func (a *attempt) run(ctx context.Context) error {

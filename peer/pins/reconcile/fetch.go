@@ -68,14 +68,18 @@ func (a *attempt) takeSlot(ctx context.Context, slots chan struct{}) error {
 	return nil
 }
 
-// fetchBlock fetches one block of a pin. A search ends early while other pins wait in its lane.
+// fetchBlock fetches one block of a pin. A search ends early while other pins wait in its lane,
+// unless the lane extends it.
 func (a *attempt) fetchBlock(ctx context.Context, pin clusterapi.Pin, block cid.Cid) error {
 	op, _ := a.operation(a.cid)
 	timeout := syncs.Backoff(searchTimeoutMin, searchTimeoutMax, op.attempts)
 	timeout += rand.N(timeout/2) - timeout/4 // searches that began together must not end together
+	extended := false
 	o := ipfs.FetchOptions{Watch: func(idle time.Duration) error {
-		if idle > timeout && a.lane != nil && a.lane.len() > 0 {
-			return errOthersWait
+		if idle > timeout && !extended && a.lane != nil && a.lane.len() > 0 {
+			if extended = a.lane.extend(); !extended {
+				return errOthersWait
+			}
 		}
 		return a.checkFetch(ctx, idle)
 	}}
@@ -85,7 +89,12 @@ func (a *attempt) fetchBlock(ctx context.Context, pin clusterapi.Pin, block cid.
 		o.Sharing = a.sharing(pin)
 	}
 	pin.Cid, pin.MaxDepth = clusterapi.NewCid(block), 0
-	return a.runFetch(ctx, pin, o)
+	err := a.runFetch(ctx, pin, o)
+	if extended {
+		a.extended = true
+		a.lane.endExtension(err == nil)
+	}
+	return err
 }
 
 // fetchRest fetches the missing blocks of a pin whose root is here.
@@ -163,6 +172,9 @@ func (a *attempt) runFetch(ctx context.Context, pin clusterapi.Pin, o ipfs.Fetch
 func (a *attempt) checkFetch(ctx context.Context, idle time.Duration) error {
 	if err := a.stillWanted(ctx); err != nil {
 		return err
+	}
+	if a.lane != nil && idle >= parkAfter && a.queue.shouldRestart(a.cid) {
+		return errRestart
 	}
 	return ipfs.GiveUpWhenStalled(idle)
 }

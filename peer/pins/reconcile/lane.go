@@ -13,21 +13,44 @@ import (
 )
 
 const (
-	// The concurrent searches for new pins, for the results of scans, and for retries. With
-	// searchTimeoutMax and newestEvery, the last number gives 69,000 pins one retry a day.
-	newSearches     = 256
-	scannedSearches = 64
-	retrySearches   = 16
+	// The concurrent searches for new pins, for the results of scans, for repeated requests, and for
+	// retries. The last number gives 69,000 pins one retry a day.
+	newSearches      = 256
+	scannedSearches  = 64
+	repeatedSearches = 64
+	retrySearches    = minSearches
 	// While pins wait, each search in vain takes one slot from its lane, down to minSearches. A
-	// successful search returns regainedSearches slots.
-	minSearches      = 16
+	// successful search returns regainedSearches slots, or one if it was extended.
+	minSearches      = 16 + freeExtensions
 	regainedSearches = 16
+	// While pins wait, freeExtensions searches of a lane may run beyond their short timeout at a time,
+	// so that a slow source is noticed. Each one that succeeds earns earnedExtensions further ones.
+	// At most maxEarned are saved up, and only while pins wait.
+	freeExtensions   = 4
+	earnedExtensions = 8
+	maxEarned        = 64
 	// newestEvery says which searches go to the newest pin of an account: every fourth.
 	newestEvery = 4
 	// maxUnsearched bounds the pins that wait in one lane for their first search.
 	maxUnsearched = 128 << 10
 	// accountReserve is the number of an account's pins that a full lane still accepts.
 	accountReserve = 1024
+)
+
+// The triggers are the indexes of their lanes. One more lane has the unavailable pins that were
+// changed or requested again, so that they do not wait behind a flood of new pins.
+const (
+	repeated  = triggerCount
+	laneCount = repeated + 1
+)
+
+// searchResult says how a search has ended.
+type searchResult uint8
+
+const (
+	foundSoon searchResult = iota // also any failure that is no timeout
+	foundLate                     // the search needed an extension
+	inVain
 )
 
 // searchLane has the unavailable pins that wait for a search, and bounds the running searches. Most
@@ -45,6 +68,8 @@ type searchLane struct {
 	turns    list.List // of *accountPins, the next one first
 	picks    int
 	withheld int // slots that searches in vain have not returned
+	extended int // running searches with an extension
+	earned   int // unused extensions beyond freeExtensions
 }
 
 type waitingPin struct {
@@ -55,9 +80,10 @@ type waitingPin struct {
 	index   int           // in account.pins
 }
 
-func newSearchLanes() [triggerCount]*searchLane {
+func newSearchLanes() [laneCount]*searchLane {
 	return [...]*searchLane{changed: newSearchLane(newSearches),
-		scanned: newSearchLane(scannedSearches), retried: newSearchLane(retrySearches)}
+		scanned: newSearchLane(scannedSearches), retried: newSearchLane(retrySearches),
+		repeated: newSearchLane(repeatedSearches)}
 }
 
 func newSearchLane(searches int) *searchLane {
@@ -65,11 +91,15 @@ func newSearchLane(searches int) *searchLane {
 		waiting: make(map[cid.Cid]*waitingPin), accounts: make(map[string]*accountPins)}
 }
 
-// add appends a pin, unless it is waiting already.
+// add appends a pin. A waiting pin keeps its place, but may become the newest of its account.
 func (l *searchLane) add(c cid.Cid, account string, created time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting[c] != nil {
+	if pin := l.waiting[c]; pin != nil {
+		if created.After(pin.created) {
+			pin.created = created
+			heap.Fix(pin.account, pin.index)
+		}
 		return
 	}
 	pins := l.accounts[account]
@@ -104,6 +134,7 @@ func (l *searchLane) unlink(pin *waitingPin) {
 	}
 	if len(l.waiting) == 0 {
 		l.regain(l.withheld)
+		l.earned = 0
 	}
 	l.dequeued.Wake()
 }
@@ -146,18 +177,47 @@ func (l *searchLane) pop() (cid.Cid, bool) {
 // done returns the slot of a search that has not run.
 func (l *searchLane) done() { <-l.running }
 
-// finish ends a search. Searches in vain narrow the lane, because each costs processor time, and
-// the waiting pins are probably unavailable too.
-func (l *searchLane) finish(inVain bool) {
+// extend reports whether a search may run beyond its short timeout. After a success the caller must
+// call endExtension.
+func (l *searchLane) extend() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if inVain && len(l.waiting) > 0 && cap(l.running)-l.withheld > minSearches {
+	if l.extended >= freeExtensions {
+		if l.earned == 0 {
+			return false
+		}
+		l.earned--
+	}
+	l.extended++
+	return true
+}
+
+// endExtension ends an extension. found says that its block has arrived.
+func (l *searchLane) endExtension(found bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.extended--
+	if found && len(l.waiting) > 0 {
+		l.earned = min(l.earned+earnedExtensions, maxEarned)
+	}
+}
+
+// finish ends a search. Searches in vain narrow the lane, because each costs processor time, and
+// the waiting pins are probably unavailable too. A slow source widens it slowly, because searches
+// that queue for a gateway would run out of time.
+func (l *searchLane) finish(result searchResult) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if result == inVain && len(l.waiting) > 0 && cap(l.running)-l.withheld > minSearches {
 		l.withheld++
 		return
 	}
 	l.done()
-	if !inVain {
+	switch result {
+	case foundSoon:
 		l.regain(regainedSearches)
+	case foundLate:
+		l.regain(1)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestLaneOrder(t *testing.T) {
 
 // The manual promises that.
 func TestRetriesAreDaily(t *testing.T) {
-	searches := retrySearches * int(24*time.Hour/(searchTimeoutMax+time.Second))
+	searches := (retrySearches - freeExtensions) * int(24*time.Hour/(searchTimeoutMax+time.Second))
 	if inOrder := searches - searches/newestEvery; inOrder < 50_000 {
 		t.Errorf("only %d pins get a retry each day", inOrder)
 	}
@@ -68,21 +68,48 @@ func TestLaneNarrowsForUnavailablePins(t *testing.T) {
 	for n := range 4 * newSearches {
 		lane.add(testCid(n), "", time.Time{})
 	}
-	search := func(count int, inVain bool, wantSlots int) {
+	search := func(count int, result searchResult, wantSlots int) {
 		t.Helper()
 		for range count {
 			if _, err := lane.take(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			lane.finish(inVain)
+			lane.finish(result)
 		}
 		if free := cap(lane.running) - len(lane.running); free != wantSlots {
 			t.Fatalf("%d slots are free, want %d", free, wantSlots)
 		}
 	}
-	search(newSearches, true, minSearches)
-	search(2, false, minSearches+2*regainedSearches)
-	search(newSearches/regainedSearches, false, newSearches)
-	search(newSearches, true, minSearches)
-	search(lane.len(), true, newSearches)
+	search(newSearches, inVain, minSearches)
+	search(2, foundSoon, minSearches+2*regainedSearches)
+	search(3, foundLate, minSearches+2*regainedSearches+3)
+	search(newSearches/regainedSearches, foundSoon, newSearches)
+	search(newSearches, inVain, minSearches)
+	search(lane.len(), inVain, newSearches)
+}
+
+// Searches in vain get only the free extensions. Successful ones earn a bounded number of others.
+func TestLaneExtensions(t *testing.T) {
+	lane := newSearchLane(newSearches)
+	lane.add(testCid(0), "", time.Time{})
+	expect := func(want int, found bool) {
+		t.Helper()
+		granted := 0
+		for granted <= newSearches && lane.extend() {
+			granted++
+		}
+		if granted != want {
+			t.Fatalf("%d searches are extended, want %d", granted, want)
+		}
+		for range granted {
+			lane.endExtension(found)
+		}
+	}
+	expect(freeExtensions, false)
+	expect(freeExtensions, true)
+	expect(freeExtensions+freeExtensions*earnedExtensions, true)
+	expect(freeExtensions+maxEarned, false)
+	expect(freeExtensions, true)
+	lane.remove(testCid(0))
+	expect(freeExtensions, false)
 }

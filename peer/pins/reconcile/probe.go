@@ -100,6 +100,7 @@ func (r *Reconciler) probeRound(ctx context.Context, round []cid.Cid) {
 			}
 		case <-tick.C:
 			r.retryWithMoreMembers()
+			r.retryWithAllMembers(ctx)
 			count := min(probeBatch, len(round))
 			batch, round = round[:count], round[count:]
 		case <-ctx.Done():
@@ -140,6 +141,17 @@ func (r *Reconciler) retryWithMoreMembers() {
 	for c := range r.pending.unavailable.cids {
 		if op := r.pending.at(c); op.waitsForSearch() && op.absence.asked < reachable {
 			r.queue.add(c, retried)
+		}
+	}
+}
+
+// retryWithAllMembers queues the first scan's pins whose attempts have missed a member, once all
+// members are reachable. The missed one may have left instead, as after the replacement of a disk.
+// The numbers do not say who was asked, so the members are asked again.
+func (r *Reconciler) retryWithAllMembers(ctx context.Context) {
+	if r.check.hasUnconfirmed() && r.areAllMembers(ctx, r.pins.ReachableMembers()) {
+		for c := range r.check.takeUnconfirmed() {
+			r.queue.restart(c, retried)
 		}
 	}
 }

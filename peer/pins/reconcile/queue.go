@@ -39,8 +39,9 @@ type queueEntry struct {
 	trigger trigger // of the next attempt
 	taken   bool    // a worker has the CID
 	requeue bool    // the CID was added again while a worker had it
+	restart bool    // a stalled search of that worker should end
 	urgent  bool    // the CID is in queue.urgent
-	queued  int64   // when the CID got its trigger, in nanoseconds since 1970
+	queued  int64   // when the CID last got its trigger, in nanoseconds since 1970
 }
 
 func newQueue() *queue {
@@ -58,6 +59,24 @@ func (q *queue) add(c cid.Cid, why trigger) {
 	q.push(c, why)
 }
 
+// restart is add, but also asks a running search for c to end once it has stalled.
+func (q *queue) restart(c cid.Cid, why trigger) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.push(c, why)
+	if e := q.entries[c]; e.requeue {
+		e.restart = true
+		q.entries[c] = e
+	}
+}
+
+// shouldRestart reports whether restart was called since a worker has taken c.
+func (q *queue) shouldRestart(c cid.Cid) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.entries[c].restart
+}
+
 func (q *queue) push(c cid.Cid, why trigger) {
 	if q.closed {
 		return
@@ -66,9 +85,14 @@ func (q *queue) push(c cid.Cid, why trigger) {
 	e, known := q.entries[c]
 	switch {
 	case e.taken:
-		q.entries[c] = queueEntry{trigger: min(e.trigger, why), taken: true, requeue: true}
+		e.trigger, e.requeue = min(e.trigger, why), true
+		q.entries[c] = e
 		return
 	case known && e.trigger <= why:
+		if why == changed { // a repeated request makes the pin the newest of its lane
+			e.queued = time.Now().UnixNano()
+			q.entries[c] = e
+		}
 		return
 	case known:
 		q.waiting[e.trigger]-- // pop skips the CID in its former list

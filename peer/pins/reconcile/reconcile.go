@@ -21,7 +21,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -84,7 +83,7 @@ type Reconciler struct {
 	// rootRequests has one element per such attempt that waits for its root.
 	rootRequests chan struct{}
 
-	lanes     [triggerCount]*searchLane
+	lanes     [laneCount]*searchLane
 	downloads chan struct{} // one per search that is receiving blocks
 	prober    *prober
 	members   func(context.Context) ([]peer.ID, error) // may be nil
@@ -126,6 +125,7 @@ type operation struct {
 	element  *list.Element // the operation's entry in operationSet.order
 
 	incomplete bool     // the running attempt has missed a block
+	postponed  bool     // the pin has entered a lane since its latest failure
 	absence    *absence // nil unless the pin is unavailable
 }
 
@@ -328,36 +328,6 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	r.changes.add(Change{clusterapi.NewCid(c), failed, err.Error(), now})
 	r.failures.add(now, c, op.attempts+1, wait, err)
 	r.queue.addAfter(c, wait)
-}
-
-// RetryFull queues the pins that found no space. Call it when space has been freed.
-func (r *Reconciler) RetryFull() { r.retryIf(operation.full) }
-
-// RetryReadOnly queues the pins whose last attempt has found the disk read-only.
-func (r *Reconciler) RetryReadOnly() {
-	r.retryIf(func(op operation) bool { return disk.IsReadOnly(op.err) })
-}
-
-func (r *Reconciler) retryIf(matches func(operation) bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for c, op := range r.pending.operations {
-		if matches(op) {
-			r.queue.add(c, retried)
-		}
-	}
-}
-
-// retry clears the failure of c and queues it, at a user's request.
-func (r *Reconciler) retry(c cid.Cid) {
-	r.mu.Lock()
-	if op := r.pending.at(c); op.failed != 0 {
-		op.failed = 0
-		op.err = nil
-		r.pending.set(c, op)
-	}
-	r.mu.Unlock()
-	r.Hint(c)
 }
 
 func (r *Reconciler) operation(c cid.Cid) (operation, bool) {

@@ -187,11 +187,14 @@ type startCheck struct {
 	waiting map[cid.Cid]struct{}
 	// absent has the pins that no member holds, until the scan is done. Their searches do not count.
 	absent map[cid.Cid]struct{}
+	// unconfirmed has the pins whose blocks are on none of the members that could be asked.
+	unconfirmed map[cid.Cid]struct{}
 }
 
 func newStartCheck() *startCheck {
 	return &startCheck{unchecked: make(map[cid.Cid]struct{}), running: make(map[cid.Cid]struct{}),
-		waiting: make(map[cid.Cid]struct{}), absent: make(map[cid.Cid]struct{})}
+		waiting: make(map[cid.Cid]struct{}), absent: make(map[cid.Cid]struct{}),
+		unconfirmed: make(map[cid.Cid]struct{})}
 }
 
 func (s *startCheck) add(c cid.Cid) {
@@ -213,6 +216,7 @@ func (s *startCheck) ended(c cid.Cid) {
 	delete(s.running, c)
 	delete(s.waiting, c)
 	delete(s.absent, c)
+	delete(s.unconfirmed, c)
 }
 
 // foundOnNoMember is ended for an attempt that a search follows.
@@ -223,6 +227,31 @@ func (s *startCheck) foundOnNoMember(c cid.Cid) {
 	if !s.scanDone {
 		s.absent[c] = struct{}{}
 	}
+}
+
+// missedMember is attempted for an attempt that could not ask every member.
+func (s *startCheck) missedMember(c cid.Cid) {
+	s.attempted(c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, counts := s.running[c]; counts || !s.scanDone {
+		s.unconfirmed[c] = struct{}{}
+	}
+}
+
+func (s *startCheck) hasUnconfirmed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.unconfirmed) > 0
+}
+
+// takeUnconfirmed returns the unconfirmed pins, and forgets them.
+func (s *startCheck) takeUnconfirmed() map[cid.Cid]struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	taken := s.unconfirmed
+	s.unconfirmed = make(map[cid.Cid]struct{})
+	return taken
 }
 
 func (s *startCheck) attempted(c cid.Cid) {

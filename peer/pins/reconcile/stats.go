@@ -16,7 +16,7 @@ import (
 type Stats struct {
 	// ByStatus is the number of pending CIDs by their status.
 	ByStatus map[clusterapi.TrackerStatus]int
-	// Queued is the number of pending CIDs without a worker, apart from repeated searches.
+	// Queued is the number of pending CIDs without a worker, apart from the lane of retries.
 	Queued int
 	// Oldest is the age of the oldest pending CID; 0 if there is none.
 	Oldest time.Duration
@@ -26,7 +26,8 @@ type Stats struct {
 
 // Stats may be called at any time. Its cost does not depend on the backlog.
 func (r *Reconciler) Stats() Stats {
-	queued := r.queue.len() + r.lanes[changed].len() + r.lanes[scanned].len()
+	queued := r.queue.len() + r.lanes[changed].len() + r.lanes[scanned].len() +
+		r.lanes[repeated].len()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return Stats{ByStatus: maps.Clone(r.pending.byStatus), Queued: queued,

@@ -145,22 +145,23 @@ func (r *Reconciler) StatusAllLocal(ctx context.Context, filter clusterapi.Track
 	return r.eachPin(ctx, visit)
 }
 
-// RecoverAllLocal queues every pin in error, and calls f with its new status.
+// RecoverAllLocal queues every pin that is in error or waits for a search, and calls f with its new
+// status. They count as the results of a scan, so that thousands of them delay no new pin.
 func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(clusterapi.PinInfo) error) error {
 	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
-		if op, _ := r.stateOf(ctx, pin); !recoverable(op.shownStatus()) {
+		if op, _ := r.stateOf(ctx, pin); !recoverable(op.shownStatus()) && !op.waitsForSearch() {
 			return nil
 		}
-		r.retry(pin.Cid.Cid)
+		r.retry(pin.Cid.Cid, scanned)
 		return f(r.pinStatus(ctx, pin))
 	})
 }
 
-// Recover queues c if it is in error, and returns its status.
+// Recover moves c ahead if it is in error or waits for its turn, and returns its status.
 func (r *Reconciler) Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.PinInfo, error) {
 	info := r.StatusLocal(ctx, c)
-	if recoverable(info.Status) {
-		r.retry(c.Cid)
+	if recoverable(info.Status) || info.Status == clusterapi.TrackerStatusPinQueued {
+		r.retry(c.Cid, changed)
 		info = r.StatusLocal(ctx, c)
 	}
 	return info, nil

@@ -39,7 +39,7 @@ func (r *Reconciler) postpone(ctx context.Context, t task, missing *ipfs.Missing
 	if certain {
 		r.check.foundOnNoMember(t.cid)
 	} else {
-		r.check.attempted(t.cid)
+		r.check.missedMember(t.cid)
 	}
 	lane, account, created := r.laneFor(t), accountOf(entry), entry.Pin.Timestamp
 	if t.trigger == changed {
@@ -77,6 +77,10 @@ func (r *Reconciler) areAllMembers(ctx context.Context, count int) bool {
 func (r *Reconciler) laneFor(t task) *searchLane {
 	op, _ := r.operation(t.cid)
 	switch {
+	case t.trigger == changed && (op.postponed || op.attempts > 0):
+		return r.lanes[repeated]
+	case t.trigger != changed && r.lanes[repeated].has(t.cid):
+		return r.lanes[repeated]
 	case t.trigger == changed, r.lanes[changed].has(t.cid):
 		return r.lanes[changed]
 	case errors.Is(op.err, ipfs.ErrNoProgress) && !r.lanes[scanned].has(t.cid):
@@ -98,7 +102,7 @@ func (r *Reconciler) markUnavailable(c cid.Cid, failed bool, found *absence) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op := r.pending.at(c).begin(clusterapi.TrackerStatusPinQueued, nil)
-	op.absence, op.next = found, time.Time{}
+	op.absence, op.postponed, op.next = found, true, time.Time{}
 	if failed && op.failed == 0 {
 		op.failed, op.err, op.attempts = clusterapi.TrackerStatusPinError, errOnNoMember, 1
 	}

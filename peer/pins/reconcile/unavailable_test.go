@@ -31,9 +31,13 @@ func (r *rig) startWithPins(pins []clusterapi.Pin) {
 // stopSearches occupies all lanes, as running searches would.
 func (r *rig) stopSearches() {
 	for _, lane := range r.lanes {
-		for range cap(lane.running) {
-			lane.running <- struct{}{}
-		}
+		occupy(lane)
+	}
+}
+
+func occupy(lane *searchLane) {
+	for range cap(lane.running) {
+		lane.running <- struct{}{}
 	}
 }
 
@@ -73,7 +77,7 @@ func TestUnavailablePinsDelayNoOthers(t *testing.T) {
 }
 
 // Attempts run side by side, and a waiting request moves its pin ahead. The newest pin is the one
-// that was queued last, even if its attempt ends first.
+// that was last requested, even if its attempt ends first.
 func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
 	g := newRig(t)
 	pins, _ := smallPins(10)
@@ -82,7 +86,8 @@ func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
 	for _, pin := range pins {
 		g.queue.add(pin.Cid.Cid, changed)
 	}
-	newest := pins[len(pins)-1].Cid.Cid
+	newest := pins[len(pins)/2].Cid.Cid
+	g.queue.add(newest, changed)
 	g.queue.promote(newest)
 	for next, ok := g.queue.pop(); ok; next, ok = g.queue.pop() {
 		testkit.Must(t, g.postpone(t.Context(), next, &ipfs.MissingError{Cid: next.cid}))
