@@ -32,8 +32,8 @@ type Margin struct {
 	Peers int `json:"peers"` // the smaller one of the other two; 0 if a peer is essential
 	// Voters is how many voters may be lost without losing the quorum.
 	Voters int `json:"voters"`
-	// Content is the fewest reachable copies of any pin, less one. A pin without any copy does not
-	// count if the cluster has never seen its content.
+	// Content is the fewest reachable copies of any pin, less one. A pin that its reachable holders
+	// lack counts only if the cluster has a record of its content.
 	Content int `json:"content"`
 }
 

@@ -108,10 +108,17 @@ func (o Overview) Unfinished() (sum PinVitals) {
 
 // Copies counts pins by their reachable copies.
 type Copies struct {
-	// Away pins have copies only on unreachable peers.
+	// Away pins have no reachable copy, but an unreachable holder may have one.
 	Away int `json:"away"`
-	// Incomplete pins have no complete copy yet, although all their holders respond.
+	// Unproven counts the Away pins that a reachable holder lacks, and whose content the cluster has
+	// no record of. They may never have been found.
+	Unproven int `json:"unproven,omitempty"`
+	// Incomplete pins have no complete copy, although all their holders respond.
 	Incomplete int `json:"incomplete"`
+	// Failed counts the Incomplete pins that a holder has failed to fetch.
+	Failed int `json:"failed,omitempty"`
+	// Lost counts the Failed pins whose content the cluster has seen.
+	Lost int `json:"lost,omitempty"`
 	// Single pins have one reachable copy.
 	Single int `json:"single"`
 	// BelowMinimum pins have fewer reachable copies than their minimum, and are not just being

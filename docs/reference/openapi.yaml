@@ -2149,8 +2149,11 @@ components:
           required: [away, incomplete, single]
           additionalProperties: false
           properties:
-            away: { type: integer, description: "Pins that cannot be read, because all their holders are down." }
-            incomplete: { type: integer, description: Pins that no peer has fetched completely yet. }
+            away: { type: integer, description: "Pins without a reachable copy, which a holder that is down may have." }
+            unproven: { type: integer, description: "Those of `away` whose content may never have been found." }
+            incomplete: { type: integer, description: "Pins without a complete copy, although all their holders respond." }
+            failed: { type: integer, description: Those of `incomplete` that a holder has failed to fetch. }
+            lost: { type: integer, description: Those of `failed` whose content the cluster has seen. }
             single: { type: integer, description: Pins with one copy. }
             below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, except new ones that are being fetched." }
         counts:

@@ -69,7 +69,7 @@ func (d draft) copiesAlert() api.Alert {
 	repair := "Replace no working disk until this ends. Start the peers that are down, make room " +
 		"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
 		"that lack a copy."
-	if d.Copies.Incomplete > 0 && !human.IsLoneVolunteer(d.Overview) {
+	if d.Copies.Incomplete+d.Copies.Unproven > 0 && !human.IsLoneVolunteer(d.Overview) {
 		repair += " If no node has a pin's content, upload it or remove the pin."
 	}
 	return api.Alert{Kind: api.AlertCopies, Repair: repair,

@@ -62,9 +62,13 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	// If the names cannot be read, the members are named by their IDs.
 	names, _ := c.peers.MemberNames(ctx)
 	for _, m := range cluster.Members {
-		if last := found.soleCopies[m.ID.String()]; last > 0 {
-			risks = append(risks, "no peer but "+cmp.Or(names[m.ID], m.ID.String())+" has a copy of "+
-				human.Plural(last, "pin"))
+		name, last := cmp.Or(names[m.ID], m.ID.String()), found.soleCopies[m.ID.String()]
+		switch {
+		case last == 0:
+		case isHealthy(m):
+			risks = append(risks, "no peer but "+name+" has a copy of "+human.Plural(last, "pin"))
+		default:
+			risks = append(risks, name+" may have the only copy of "+human.Plural(last, "pin"))
 		}
 	}
 	return risks

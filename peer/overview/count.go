@@ -4,6 +4,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -16,8 +17,8 @@ type count struct {
 	// byCopies is a histogram: byCopies[n] is the number of stored pins with n reachable copies.
 	byCopies map[int]int
 	// soleCopies counts, by member ID, the pins that ask for several copies but are stored only on
-	// that member. New pins that other holders are still fetching are left out, because a busy cluster
-	// always has some.
+	// that member, or may be if it is unreachable. New pins that other holders are still fetching are
+	// left out, because a busy cluster always has some.
 	soleCopies map[string]int
 }
 
@@ -27,14 +28,12 @@ func newCount() *count {
 }
 
 // add counts the given number of pins, which all have the status s. A negative number subtracts
-// them.
-func (c *count) add(s pinstatus.Status, pins int) {
+// them. seen is the result of wasSeen; it matters only if a reachable holder lacks the pins.
+func (c *count) add(s pinstatus.Status, seen bool, pins int) {
 	sum := s.Summary()
 	c.Add(sum, pins)
+	c.addCopies(sum, seen, pins)
 	held := sum.Held()
-	if held > 0 || sum.Away > 0 {
-		addTo(c.byCopies, held, pins)
-	}
 	for id, info := range s.PeerMap {
 		if c.peers[id] == nil {
 			c.peers[id] = &api.PeerCounts{ByStatus: make(map[string]int)}
@@ -58,11 +57,27 @@ func (c *count) add(s pinstatus.Status, pins int) {
 	}
 }
 
-// noteIfLost counts a pin whose content the cluster once had as stored with no copy, if no member
-// has it. The method add leaves such a pin out, like one whose content was never found.
-func (c *count) noteIfLost(sum pinstatus.Summary, pins int) {
-	if sum.Held() == 0 && sum.Away == 0 && !sum.Sharded {
+// wasSeen reports whether the cluster has a record of a pin's content: its size. A pin without a
+// size may have been whole too, if its content arrived after its commit.
+func wasSeen(e pinset.Entry) bool { return e.Bytes > 0 }
+
+// isLacked reports whether a pin has reachable holders, none of which has a copy.
+func isLacked(sum pinstatus.Summary) bool { return len(sum.Holders) > 0 && sum.Held() == 0 }
+
+// addCopies adds pins to the histogram of copies. It leaves out those that may never have been
+// found, because some clusters always have them, and no further loss would harm them.
+func (c *count) addCopies(sum pinstatus.Summary, seen bool, pins int) {
+	switch {
+	case len(sum.Holders)+sum.Away == 0:
+	case !isLacked(sum):
+		addTo(c.byCopies, sum.Held(), pins)
+	case seen:
 		addTo(c.byCopies, 0, pins)
+		if sum.Away == 0 && sum.State() == pinstatus.Failed {
+			c.Copies.Lost += pins
+		}
+	case sum.Away > 0:
+		c.Copies.Unproven += pins
 	}
 }
 

@@ -137,7 +137,7 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	}
 	found := newCount()
 	for _, group := range totals.Groups {
-		found.add(idleStatus(group.Template, reports), group.Pins)
+		found.add(idleStatus(group.Template, reports), false, group.Pins)
 	}
 	for _, pins := range agreed {
 		pins.correct(found, reports)
@@ -167,17 +167,13 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 func (c *count) correct(e pinset.Entry, statuses map[string]clusterapi.TrackerStatus,
 	reports []backlogReport, pins int) {
 	status := idleStatus(e.Pin, reports)
-	c.add(status, -pins)
+	c.add(status, false, -pins)
 	for id, actual := range statuses {
 		if status.PeerMap[id].Status == clusterapi.TrackerStatusPinned {
 			status.PeerMap[id] = clusterapi.PinInfoShort{Status: actual}
 		}
 	}
-	c.add(status, pins)
-	// A pin has a size only if the cluster has seen its content.
-	if e.Bytes > 0 {
-		c.noteIfLost(status.Summary(), pins)
-	}
+	c.add(status, wasSeen(e), pins)
 }
 
 // byPin indexes the statuses in the backlogs: first by the pin's binary CID, then by member ID.

@@ -107,7 +107,8 @@ func (m *model) StatusAll(_ context.Context, _ clusterapi.TrackerStatus,
 	f func(pinstatus.Status) error) error {
 	for _, p := range m.pins {
 		s := pinstatus.Status{Minimum: p.ReplicationFactorMin, GlobalPinInfo: clusterapi.GlobalPinInfo{
-			Allocations: p.Allocations, Created: p.Timestamp, PeerMap: map[string]clusterapi.PinInfoShort{}}}
+			Cid: p.Cid, Allocations: p.Allocations, Created: p.Timestamp,
+			PeerMap: map[string]clusterapi.PinInfoShort{}}}
 		for id, status := range m.statuses[p.Cid] {
 			s.PeerMap[id.String()] = clusterapi.PinInfoShort{Status: status}
 		}
@@ -208,7 +209,7 @@ func TestTotalsEqualRecount(t *testing.T) {
 	m, c := newModel(t, 4)
 	for seed := range uint64(60) {
 		m.randomize(rand.New(rand.NewPCG(seed, 3))) // repeatable on purpose
-		c.last = derivedCount{}
+		c.last, m.bytes = derivedCount{}, seed%2
 		got, err := c.fromTotals(t.Context(), m.states)
 		testkit.Must(t, err)
 		want, err := c.recount.count(t.Context())
@@ -228,7 +229,8 @@ func TestCopies(t *testing.T) {
 		m.pin(letters, 1, time.Hour)
 	}
 	got := c.count(t.Context(), m.states)
-	if want := (api.Copies{Away: 2, Incomplete: 1, Single: 2, BelowMinimum: 3}); got.Copies != want {
+	want := api.Copies{Away: 2, Unproven: 1, Incomplete: 1, Single: 2, BelowMinimum: 3}
+	if got.Copies != want {
 		t.Errorf("%+v, want %+v", got.Copies, want)
 	}
 	for i, last := range []int{2, 0, 2} {
@@ -276,7 +278,7 @@ func TestSummariesWithSeveralStatuses(t *testing.T) {
 	reports := []backlogReport{{memberState: memberState{reachable: true}, name: "a"},
 		{memberState: memberState{reachable: true}, name: "b"}}
 	found, pin := newCount(), pintest.Plain(0)
-	found.add(idleStatus(pin, reports), 12)
+	found.add(idleStatus(pin, reports), false, 12)
 	agreedPins{pinset.Entry{Pin: pin}, map[string]reconcile.UnavailablePins{
 		"a": {ByStatus: map[int]int{failed: 3, queued: 7}},
 		"b": {ByStatus: map[int]int{failed: 6, queued: 4}}}}.correct(found, reports)

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -179,9 +180,13 @@ func (r *recounter) count(ctx context.Context) (*count, error) {
 	found := newCount()
 	found.Pins.AsOf = time.Now()
 	err := r.pins.StatusAll(consensus.WithStale(ctx), clusterapi.TrackerStatusUndefined,
-		func(s pinstatus.Status) error {
-			found.add(s, 1)
-			return nil
+		func(s pinstatus.Status) (err error) {
+			var e pinset.Entry
+			if isLacked(s.Summary()) {
+				e, err = r.pins.AppliedEntry(ctx, s.Cid)
+			}
+			found.add(s, wasSeen(e), 1)
+			return err
 		})
 	if err != nil {
 		return nil, err

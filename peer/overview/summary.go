@@ -16,7 +16,7 @@ func (d draft) summary() api.Verdict {
 		v.Text += " " + mirrors
 	}
 	switch {
-	case d.Leader == "" || d.Copies != nil && d.Copies.Away > 0:
+	case d.Leader == "" || d.Copies != nil && d.Copies.Away > d.Copies.Unproven:
 		v.Grade = api.Bad
 	case len(d.Alerts) > 0 || d.Copies == nil && d.Pins > 0:
 		v.Grade = api.Warn
@@ -112,7 +112,7 @@ func (d draft) margin() *api.Margin {
 	m.Content = max(0, d.intactCopies()-1)
 	// The count leaves out pins without a proven copy. A scanning peer may have their only one.
 	for _, p := range d.Peers {
-		if p.Pins.Scanning && d.Copies != nil && d.Copies.Incomplete > 0 {
+		if p.Pins.Scanning && d.Copies != nil && d.Copies.Incomplete+d.Copies.Unproven > 0 {
 			m.Content = 0
 		}
 	}

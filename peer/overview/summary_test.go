@@ -95,8 +95,8 @@ func TestSummary(t *testing.T) {
 			"peer3 is down. All content is still available.",
 			"If one more peer fails, nothing can be changed. 1 pin has only one reachable copy."},
 		"content is away": {cluster(3, 1, 5, &api.Copies{Away: 2}), api.Bad,
-			"peer3 is down. 2 pins cannot be read until it is back.", "If one more peer fails, nothing " +
-				"can be changed."},
+			"peer3 is down. 2 pins cannot be read; it may have the only copies.",
+			"If one more peer fails, nothing can be changed."},
 		"not counted": {cluster(3, 1, 5, nil), api.Warn,
 			"peer3 is down. Counting the copies of all content ...", "If one more peer fails, nothing can " +
 				"be changed."},

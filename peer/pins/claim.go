@@ -82,6 +82,9 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	if err != nil {
 		return e, err
 	}
+	if next.Pin.IsPinEverywhere() && needsSize(next, e.Pin) {
+		next.Bytes = a.sizeIfWhole(ctx, w, next.Pin)
+	}
 	if w.upload != nil && !e.Pin.Defined() {
 		w.upload.Offer(e.Cid.Cid, next.Pin.Allocations)
 	}

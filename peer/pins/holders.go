@@ -73,7 +73,7 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 	if before.Defined() && before.IsPinEverywhere() {
 		e.Pin.Allocations = cluster.StoringMembers()
 	}
-	if request.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
+	if request.Need > 0 && needsSize(e, before) {
 		e.Bytes, err = a.estimateSize(ctx, w, e.Pin)
 		if err != nil {
 			return e, err
@@ -243,6 +243,24 @@ func (a *Allocator) estimateSize(ctx context.Context, w Write, pin clusterapi.Pi
 		return max(1, size.Bytes), nil
 	}
 	return a.node.EstimateSize(ctx, pin)
+}
+
+// needsSize reports whether an entry has no size, or the size of the earlier pin's other mode.
+func needsSize(e pinset.Entry, before clusterapi.Pin) bool {
+	return e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth
+}
+
+// sizeIfWhole is estimateSize if the write has gathered the content or this peer holds it, and
+// otherwise 0. A pin on every peer needs no size for its placement, but the size is the cluster's
+// only record that the content has existed. A failure therefore refuses no write.
+func (a *Allocator) sizeIfWhole(ctx context.Context, w Write, pin clusterapi.Pin) uint64 {
+	if _, spilled := w.gathered.spilledSize(pin); !spilled {
+		if whole, _ := a.node.Has(ctx, pin); !whole {
+			return 0
+		}
+	}
+	bytes, _ := a.estimateSize(ctx, w, pin)
+	return bytes
 }
 
 // sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.

@@ -20,7 +20,8 @@ func (c *Cluster) allAgree(t *testing.T) {
 		out := u.must(append([]string{"--api", p.API}, args...)...)
 		return regexp.MustCompile(`  +`).ReplaceAllString(out, "  ")
 	}
-	const result = "peer2 is down. 1 pin cannot be read until it is back."
+	const result = "peer2 is down. All content is available, except 1 pin without a reachable copy. " +
+		"The content of 1 pin may never have arrived, or may be on an absent peer."
 	Eventually(t, time.Minute, func() error {
 		overview, err := p.Do(http.MethodGet, "/overview")
 		return errors.Join(err, contains(string(overview), result), contains(say("status"), result),

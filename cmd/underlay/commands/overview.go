@@ -172,6 +172,10 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen api.Overview) (api.O
 			return api.Overview{}, err
 		}
 	}
+	if c := seen.Copies; c != nil { // only a peer knows which content the cluster has seen
+		tally.Copies.Lost = min(c.Lost, tally.Copies.Failed)
+		tally.Copies.Unproven = min(c.Unproven, tally.Copies.Away)
+	}
 	seen.Counts = &tally.Pins
 	seen.Copies = &tally.Copies
 	for i, p := range seen.Peers {

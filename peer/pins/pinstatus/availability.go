@@ -13,7 +13,7 @@ import (
 // may have no other copy.
 func Availability(peers []api.PeerOverview, pins uint64, c *api.Copies,
 	damaged ...string) string {
-	begin, back := describeAbsent(peers)
+	begin, absent := describeAbsent(peers)
 	end := "."
 	if len(damaged) > 0 {
 		end = ", unless it needs a damaged block of " + strings.Join(damaged, " or ") + "."
@@ -23,19 +23,51 @@ func Availability(peers []api.PeerOverview, pins uint64, c *api.Copies,
 		return begin + "Nothing is pinned."
 	case c == nil:
 		return begin + "Counting the copies of all content ..."
-	case c.Away > 0:
-		return begin + human.Plural(c.Away, "pin") + " cannot be read until " + back + " back."
-	case c.Incomplete > 0:
-		return begin + "All content is available, except " + human.Plural(c.Incomplete, "pin") +
-			" without a complete copy yet."
+	case c.Away+c.Incomplete > 0:
+		return begin + describeUnreadable(*c, absent) + describeCauses(*c)
 	case begin != "":
 		return begin + "All content is still available" + end
 	}
 	return "All content is available" + end
 }
 
-// describeAbsent returns the sentence about the peers that do not reply, and the subject and verb
-// that refer to them.
+// describeUnreadable returns the sentence about the pins without a reachable copy. Nobody can tell
+// what an absent peer has, so it promises nothing for that peer's return.
+func describeUnreadable(c api.Copies, absent string) string {
+	const except = "All content is available, except "
+	away, others := c.Away-c.Unproven, c.Incomplete+c.Unproven
+	switch {
+	case away == 1:
+		return "1 pin cannot be read; " + absent + " may have the only copy."
+	case away > 1:
+		return fmt.Sprintf("%d pins cannot be read; %s may have the only copies.", away, absent)
+	case c.Unproven > 0:
+		return except + human.Plural(others, "pin") + " without a reachable copy."
+	case c.Failed > 0:
+		return except + human.Plural(others, "pin") + " without a complete copy."
+	}
+	return except + human.Plural(others, "pin") + " without a complete copy yet."
+}
+
+// describeCauses returns the sentences about the pins whose content may be gone, each after a space.
+func describeCauses(c api.Copies) (text string) {
+	for _, cause := range []struct {
+		pins int
+		text string
+	}{
+		{c.Lost, "was seen before, and may be lost"},
+		{c.Failed - c.Lost, "may be lost, or may never have arrived"},
+		{c.Unproven, "may never have arrived, or may be on an absent peer"},
+	} {
+		if cause.pins > 0 {
+			text += " The content of " + human.Plural(cause.pins, "pin") + " " + cause.text + "."
+		}
+	}
+	return text
+}
+
+// describeAbsent returns the sentence about the peers that do not reply, and the subject that
+// refers to them.
 func describeAbsent(peers []api.PeerOverview) (sentence, subject string) {
 	var names []string
 	state := "down. "
@@ -52,12 +84,12 @@ func describeAbsent(peers []api.PeerOverview) (sentence, subject string) {
 	}
 	switch n := len(names); n {
 	case 0:
-		return "", "the holders are"
+		return "", "absent holders"
 	case 1:
-		return names[0] + " is " + state, "it is"
+		return names[0] + " is " + state, "it"
 	case 2, 3:
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1] + " are " + state, "they are"
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1] + " are " + state, "they"
 	default:
-		return fmt.Sprintf("%d peers are %s", n, state), "they are"
+		return fmt.Sprintf("%d peers are %s", n, state), "they"
 	}
 }

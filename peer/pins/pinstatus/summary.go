@@ -173,6 +173,9 @@ func (t *Tally) Add(s Summary, pins int) {
 		t.Copies.Away += pins
 	case held == 0:
 		t.Copies.Incomplete += pins
+		if s.State() == Failed {
+			t.Copies.Failed += pins
+		}
 	case held == 1:
 		t.Copies.Single += pins
 	}

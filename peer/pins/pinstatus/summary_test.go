@@ -66,7 +66,10 @@ func TestAvailability(t *testing.T) {
 		{"hfe", nil, "All content is available."},
 		{"hfd", []string{"c"}, "c is down. All content is still available."},
 		{"ffq", nil, "All content is available, except 1 pin without a complete copy yet."},
-		{"rdd", []string{"b", "c"}, "b and c are down. 1 pin cannot be read until they are back."},
+		{"rdd", []string{"b", "c"}, "b and c are down. 1 pin cannot be read; they may have the only " +
+			"copy."},
+		{"ffe", nil, "All content is available, except 1 pin without a complete copy. The content of " +
+			"1 pin may be lost, or may never have arrived."},
 	} {
 		var tally Tally
 		tally.Add(summaryOf(c.pin), 1)
