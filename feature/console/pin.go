@@ -87,7 +87,8 @@ type pinData struct {
 	CanPin, CanAdd bool
 	Removable      bool
 	ReadOnly       error // why the user cannot edit or replace the pin; nil if they can
-	Stuck          bool  // no peer has the complete content
+	Stuck          bool  // no reachable peer has the complete content
+	HolderAway     bool  // a holder is unreachable, and may have it
 	Change         pinChange
 	Fault          string // the error text of a failed action, if any
 }
@@ -155,6 +156,7 @@ func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	summary := s.Summary()
 	d.State = pinStateOf(summary)
 	d.Stuck = !summary.Sharded && summary.Held() == 0
+	d.HolderAway = summary.Away > 0
 	for _, id := range clusterapi.PeersToStrings(d.Allocations) {
 		d.Holders = append(d.Holders, cmp.Or(s.PeerMap[id].PeerName, id))
 	}

@@ -21,7 +21,8 @@ func TestStatusOfPinsWithoutACopy(t *testing.T) {
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	kept := c.add(first, []byte("kept"), "")
 	Eventually(t, time.Minute, func() error { return first.PinnedOn(kept, 3) })
-	for n, query := range []string{"", "?replication=2&user-allocations=" + first.ID + "," + third.ID} {
+	onTwo := "?replication=2&user-allocations=" + first.ID + "," + third.ID
+	for n, query := range []string{"", onTwo} {
 		c.must(first.Do(http.MethodPost, "/pins/"+missingCIDOf(fmt.Sprint(n))+query))
 	}
 	c.awaitUnheld("never found", unheld{incomplete: 2, margin: 2})
@@ -32,6 +33,8 @@ func TestStatusOfPinsWithoutACopy(t *testing.T) {
 	c.awaitStatus(doubt, "losing 1 can stop writes, losing 2 can destroy content")
 	page, err := first.Do(http.MethodGet, first.API+"/ui/")
 	c.must(nil, errors.Join(err, contains(string(page), doubt)))
+	page, err = first.Do(http.MethodGet, first.API+"/ui/pins/"+missingCIDOf("0"))
+	c.must(nil, errors.Join(err, contains(string(page), "An absent peer may have it.")))
 	c.awaitCaution("do not replace another disk yet: peer3 may have the only copy of 2 pins")
 
 	everywhere := first.mustAdd(t, []byte("lost with the default copies"), "")

@@ -49,7 +49,7 @@ func describeUnreadable(c api.Copies, absent string) string {
 	return except + human.Plural(others, "pin") + " without a complete copy yet."
 }
 
-// describeCauses returns the sentences about the pins whose content may be gone, each after a space.
+// describeCauses returns the sentences about content that may be gone, each after a space.
 func describeCauses(c api.Copies) (text string) {
 	for _, cause := range []struct {
 		pins int

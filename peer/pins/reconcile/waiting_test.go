@@ -140,7 +140,8 @@ func TestRequestedPinIsSearchedAtOnce(t *testing.T) {
 func TestAllWaitingPinsAreRetried(t *testing.T) {
 	for name, retry := range map[string]func(*rig){
 		"recover": func(g *rig) {
-			testkit.Must(g.t, g.RecoverAllLocal(g.t.Context(), func(clusterapi.PinInfo) error { return nil }))
+			ignore := func(clusterapi.PinInfo) error { return nil }
+			testkit.Must(g.t, g.RecoverAllLocal(g.t.Context(), ignore))
 		},
 		"restored pins": func(g *rig) { g.RetryMissing(0) },
 		"older pins":    func(g *rig) { g.RetryMissing(g.feed.index()) },
