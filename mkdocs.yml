@@ -70,3 +70,4 @@ nav:
       - SECURITY.md
       - CONTRIBUTING.md
       - Design: docs/design/overview.md
+      - docs/design/loops.md

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -64,14 +65,23 @@ func (s *succession) superviseMembers() {
 		autopilot.WithLogger(newRaftLogger(d.opts.Logger)),
 		autopilot.WithUpdateInterval(d.opts.Stabilization/10),
 		autopilot.WithReconcileInterval(d.opts.Stabilization/5))
-	defer func() { <-pilot.Stop() }()
+	stop := func() {
+		<-pilot.Stop()
+		s.loop.Stop()
+		s.loop = nil
+	}
+	defer stop()
 	for {
 		leader, changed := d.leaders.refresh()
 		if leader == d.id {
 			d.resetLastSeen()
+			if s.loop == nil && d.opts.Loops != nil {
+				_, s.loop = loops.Start(d.life.ctx, "choose the voters", loops.Quick)
+				s.loop.Begin()
+			}
 			pilot.Start(d.life.ctx)
 		} else {
-			<-pilot.Stop()
+			stop()
 			s.setWaiting(nil)
 		}
 		select {

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -256,6 +257,7 @@ func (c *Consensus) submit(ctx context.Context, o CommitOptions,
 	if err != nil {
 		return done, err
 	}
+	loops.Of(ctx).Advance()
 	c.opts.Observe.Commit(time.Since(began).Seconds())
 	return done, c.awaitLeases(ctx, done, ops)
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -8,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -48,26 +49,38 @@ type logUsage struct {
 // run compacts the log until the consensus closes. The pauses are random, so that the members
 // rarely write their snapshots at the same time.
 func (c *compactor) run() {
-	for syncs.Tick(c.life.ctx, c.opts.SnapshotInterval+rand.N(c.opts.SnapshotInterval)) {
-		if err := c.compact(); err != nil && !c.life.isClosing() {
+	ctx, loop := loops.Start(c.life.ctx, "compact the log", loops.Long)
+	defer loop.Stop()
+	for loop.Tick(ctx, c.opts.SnapshotInterval+rand.N(c.opts.SnapshotInterval)) {
+		if err := c.compact(ctx); err != nil && !c.life.isClosing() {
+			loop.Fail(err)
 			c.opts.Logger.Warn("raft log compaction failed; retrying", "error", err)
 		}
 	}
 }
 
 // compact takes a snapshot if one is due, and drops the entries that are no longer needed.
-func (c *compactor) compact() error {
+func (c *compactor) compact(ctx context.Context) error {
 	u, err := c.usage()
 	if err != nil {
 		return err
 	}
 	// Raft logs a failed snapshot itself. Retained entries are dropped anyway, to free their space.
-	if c.isSnapshotDue(u) && c.raft.Snapshot().Error() == nil {
+	if c.isSnapshotDue(u) && c.takeSnapshot(ctx) {
 		if u, err = c.usage(); err != nil {
 			return err
 		}
 	}
 	return c.dropBefore(u, min(c.firstTrailing(u), c.firstRetained(u)))
+}
+
+// takeSnapshot reports whether raft has written a snapshot.
+func (c *compactor) takeSnapshot(ctx context.Context) bool {
+	err := c.raft.Snapshot().Error()
+	if !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		loops.Of(ctx).Fail(err)
+	}
+	return err == nil
 }
 
 func (c *compactor) usage() (logUsage, error) {

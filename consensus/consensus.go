@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -103,7 +104,8 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		life: &lifetime{closing: make(chan struct{})},
 	}
 	c.lease = lease.New(leaseCluster{c}, time.Now)
-	c.life.ctx, c.life.cancel = context.WithCancel(AsOperator(context.Background()))
+	c.life.ctx, c.life.cancel = context.WithCancel(
+		AsOperator(loops.WithSet(context.Background(), o.Loops)))
 	c.stores, err = openStores(o, on, c.life.closing, c.disk.hasSpace)
 	if err != nil {
 		c.life.cancel()
@@ -123,7 +125,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	c.life.background.Go(c.awaitReady)
 	c.life.background.Go(c.succession.superviseMembers)
 	turn := campaign{opts: &c.opts, raft: c.raft, leaders: c.leaders, config: c.RaftConfig}
-	c.life.background.Go(func() { turn.speedUpElections(c.electNow, c.life.closing) })
+	c.life.background.Go(func() { turn.speedUpElections(c.life.ctx, c.electNow, c.life.closing) })
 	c.life.background.Go(func() { c.disk.watchSpace(c.life.ctx) })
 	c.life.background.Go(c.Leadership.yieldForDisks)
 	c.life.background.Go(c.Leadership.countStepDowns)

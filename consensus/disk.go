@@ -8,7 +8,7 @@ import (
 
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -121,7 +121,10 @@ func freeBytes(dir string) (int64, error) {
 
 // watchSpace checks the free space periodically until ctx ends. A hung disk may block it.
 func (w *diskWatch) watchSpace(ctx context.Context) {
-	for w.check(); syncs.Tick(ctx, diskInterval); {
+	ctx, loop := loops.Start(ctx, "check the space for the log", loops.Quick)
+	defer loop.Stop()
+	loop.Begin()
+	for w.check(); loop.Tick(ctx, diskInterval); {
 		w.check()
 	}
 }
@@ -137,7 +140,9 @@ func (l *Leadership) diskProblem() string {
 // yieldForDisks hands the lead to a fit voter whenever this peer leads with a full or sick disk. It
 // runs until the consensus closes.
 func (l *Leadership) yieldForDisks() {
-	for syncs.Tick(l.life.ctx, diskInterval) {
+	ctx, loop := loops.Start(l.life.ctx, "give up the lead for a sick disk", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, diskInterval) {
 		why := l.diskProblem()
 		if leader, _ := l.leaders.refresh(); leader != l.id || why == "" {
 			continue
@@ -146,6 +151,7 @@ func (l *Leadership) yieldForDisks() {
 		case err == nil:
 			l.opts.Logger.Info("this peer has handed over the leadership", "why", why)
 		case voterFailed(err):
+			loop.Fail(err)
 			l.opts.Logger.Warn("this peer could not hand over the leadership", "why", why, "error", err)
 		}
 	}

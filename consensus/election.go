@@ -1,12 +1,14 @@
 package consensus
 
 import (
+	"context"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -35,15 +37,19 @@ const (
 
 // speedUpElections makes this peer campaign early while no leader is reachable. It runs until the
 // consensus closes. A send on wake reports a change of the members.
-func (c *campaign) speedUpElections(wake chan struct{}, closing <-chan struct{}) {
+func (c *campaign) speedUpElections(ctx context.Context, wake chan struct{},
+	closing <-chan struct{}) {
 	bundle := &network.NotifyBundle{
 		ConnectedF:    func(network.Network, network.Conn) { syncs.Notify(wake) },
 		DisconnectedF: func(network.Network, network.Conn) { syncs.Notify(wake) },
 	}
 	c.opts.Host.Network().Notify(bundle)
 	defer c.opts.Host.Network().StopNotify(bundle)
+	_, loop := loops.Start(ctx, "speed up elections", loops.Quick)
+	defer loop.Stop()
 	eager := false
 	for {
+		loop.Begin()
 		leader, changed := c.leaders.refresh()
 		settled := leader != "" && c.config.isReachable(leader)
 		if eager {
@@ -61,6 +67,7 @@ func (c *campaign) speedUpElections(wake chan struct{}, closing <-chan struct{})
 			}
 			tick = time.After(electionTick)
 		}
+		loop.End()
 		select {
 		case <-changed:
 		case <-wake:

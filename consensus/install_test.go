@@ -310,7 +310,7 @@ func TestUninstalledSnapshotCoversNothing(t *testing.T) {
 			}
 			testkit.Must(t, m.receive(&raft.AppendEntriesRequest{RPCHeader: header, Term: 3,
 				PrevLogEntry: 1, PrevLogTerm: 2, Entries: row.entries, LeaderCommitIndex: row.commit}, ""))
-			testkit.Must(t, m.compactor.compact())
+			testkit.Must(t, m.compactor.compact(t.Context()))
 			first, err := m.stores.log.FirstIndex()
 			if commit := m.raft.CommitIndex(); commit != 1 || first != 1 || err != nil {
 				t.Errorf("entry %d is committed, and the log begins at %d (%v); want 1", commit, first, err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // Options configure Open. Dir and Host are required. A zero value elsewhere selects the default in
@@ -28,6 +29,8 @@ type Options struct {
 	Host host.Host
 	// Logger receives all log lines, including raft's (discarded if nil).
 	Logger *slog.Logger
+	// Loops gets the background work. It may be nil.
+	Loops *loops.Set
 	// Heartbeat is raft's heartbeat and election timeout (1 s).
 	Heartbeat time.Duration
 	// CommitTimeout bounds Commit, Barrier and membership changes even when

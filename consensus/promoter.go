@@ -24,6 +24,9 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 	ctx, cancel := context.WithTimeout(s.d.life.ctx, passTimeout)
 	defer cancel()
 	step, err := s.nextStep(ctx, conf, state)
+	s.loop.Fail(err)
+	s.loop.End()
+	s.loop.Begin()
 	if err != nil {
 		if leader, _ := s.d.leaders.refresh(); leader == s.d.id && !s.d.life.isClosing() {
 			s.d.opts.Logger.Warn("cannot choose the voters; retrying", "error", err)

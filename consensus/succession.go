@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // passTimeout bounds the reads, commits and calls to Options.CheckGone in one pass of the
@@ -42,6 +43,9 @@ type succession struct {
 
 	// goneResults caches the results of Options.CheckGone. Only autopilot's goroutine uses it.
 	goneResults map[peer.ID]goneResult
+	// loop is set while autopilot runs. Each of its rounds lasts from one choice of voters to the
+	// next, so it also hangs if autopilot does.
+	loop *loops.Loop
 
 	mu      sync.Mutex
 	waiting map[peer.ID]string // why each new member is still waiting for its slot's vote

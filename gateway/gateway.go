@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/peerstate"
 )
 
@@ -103,6 +104,7 @@ type Options struct {
 	// Metrics and BoxoMetrics register the gateway's own metrics and those with boxo's names.
 	Metrics, BoxoMetrics prometheus.Registerer
 	Logger               *slog.Logger
+	Loops                *loops.Set // gets the background work; may be nil
 }
 
 // Gateway is a listening public gateway. Any goroutine may call its methods.
@@ -170,7 +172,7 @@ func (g *Gateway) Open(o Options) error {
 		return fmt.Errorf("open gateway on %s: %w", g.Addr(), err)
 	}
 	if o.PublicHost != "" {
-		g.watchPublicSite(first.public)
+		g.watchPublicSite(first.public, o.Loops)
 	}
 	g.active.Store(first)
 	if err := o.Metrics.Register(collector{g}); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -129,23 +130,27 @@ func (s *publicSite) lookUp(ctx context.Context) (namesys.Result, error) {
 
 // watchPublicSite refreshes the public host's DNSLink until Close. It returns after the first
 // lookup, or after firstLookupWait, so that the first visitors get the website too.
-func (g *Gateway) watchPublicSite(first *publicSite) {
+func (g *Gateway) watchPublicSite(first *publicSite, set *loops.Set) {
 	refreshed := make(chan struct{}, 1)
-	g.background.Go(context.Background(), func(ctx context.Context) {
+	g.background.Go(loops.WithSet(context.Background(), set), func(ctx context.Context) {
+		ctx, loop := loops.Start(ctx, "look up the gateway's DNSLink", loops.Quick)
+		defer loop.Stop()
+		loop.Begin()
 		for failures := 0; ctx.Err() == nil; {
 			site := cmp.Or(g.active.Load().public, first)
 			err := site.refresh(ctx)
 			syncs.Notify(refreshed)
 			if err == nil {
 				failures = 0
-				syncs.Tick(ctx, publicLookupInterval)
+				loop.Tick(ctx, publicLookupInterval)
 				continue
 			}
 			if failures == 0 && ctx.Err() == nil {
 				g.serverOptions.Logger.Warn("cannot look up the DNSLink of the gateway's host; retrying",
 					"host", site.host, "error", err)
 			}
-			syncs.Sleep(ctx, syncs.Backoff(time.Second, publicLookupInterval, failures))
+			loop.Fail(err)
+			loop.Sleep(ctx, syncs.Backoff(time.Second, publicLookupInterval, failures), nil)
 			failures++
 		}
 	})

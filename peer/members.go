@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/lead"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
@@ -157,7 +157,9 @@ func (p *Peer) Outages(context.Context) ([]api.Outage, error) { return p.outages
 func (p *Peer) watchOutages(ctx context.Context) error {
 	unsaved := logging.Throttle{Logger: p.logger, FailureMessage: "cannot save the outage log",
 		RecoveryMessage: "the outage log is saved again"}
-	for syncs.Tick(ctx, outageInterval) {
+	ctx, loop := loops.Start(ctx, "record outages", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, outageInterval) {
 		members, err := p.consensus.RaftConfig.Peers(ctx)
 		if err != nil {
 			// Outside a cluster there are no members whose absence could be recorded.
@@ -172,7 +174,9 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 		if !p.consensus.HasLeader() {
 			absent = append(absent, "")
 		}
-		unsaved.Record(p.outages.Note(time.Now(), absent))
+		err = p.outages.Note(time.Now(), absent)
+		unsaved.Record(err)
+		loop.Fail(err)
 	}
 	return nil
 }

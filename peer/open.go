@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -181,7 +182,7 @@ func (p *Peer) openHost(context.Context) (err error) {
 	return nil
 }
 
-func (p *Peer) openConsensus(context.Context) (err error) {
+func (p *Peer) openConsensus(ctx context.Context) (err error) {
 	if err := p.dir.CheckOriginal(); err != nil && !p.restored {
 		return err
 	}
@@ -189,6 +190,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Dir:       p.dir.Cluster(),
 		Host:      p.host,
 		Logger:    logging.Named(p.logger, logging.Consensus),
+		Loops:     loops.SetOf(ctx),
 		Heartbeat: p.opts.Heartbeat,
 		DeadAfter: p.opts.DeadAfter,
 		Profile:   members.ProfileOf,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/peerstate"
 )
 
@@ -78,9 +79,12 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 	catchesUp := p.consensus.Ready(ctx)
 	cutOffs := logging.Throttle{Logger: p.logger, FailureMessage: "cannot reach the leader; retrying",
 		RecoveryMessage: "reached the leader"}
+	ctx, loop := loops.Start(ctx, "follow this peer's state", loops.Quick)
+	defer loop.Stop()
 	// waited is the time without a leader. It counts ticks and not elapsed time, so that a suspension
 	// of the process does not add to it.
 	for waited := time.Duration(0); ; {
+		loop.Begin()
 		// Only these two events end the phase Ready. Subscribe before reading the facts.
 		_, leaderChanged := p.consensus.Elected()
 		removed := p.removal.Next()
@@ -108,6 +112,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 		if p.opts.State.Now().Phase != peerstate.Ready {
 			tick = time.After(stateInterval)
 		}
+		loop.End()
 		select {
 		case <-tick:
 			waited += stateInterval

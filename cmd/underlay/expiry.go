@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/tlsfiles"
 )
 
@@ -56,8 +56,13 @@ func (e *expiryWatcher) expiringSoon() []api.Certificate {
 // Serve logs the certificates that expire soon, until ctx ends.
 func (e *expiryWatcher) Serve(ctx context.Context) error {
 	logged := make(map[api.Certificate]time.Time)
-	for ok := true; ok; ok = syncs.Sleep(ctx, expiryInterval) {
-		if late, missing, err := e.problems(ctx); err == nil { // the leader logs any error
+	ctx, loop := loops.Start(ctx, "check the expiry of certificates", loops.Quick)
+	defer loop.Stop()
+	loop.Begin()
+	for ok := true; ok; ok = loop.Sleep(ctx, expiryInterval, nil) {
+		late, missing, err := e.problems(ctx)
+		loop.Fail(err)
+		if err == nil { // the leader logs any error
 			e.mu.Lock()
 			e.gateway, e.missing = late, missing
 			e.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -59,19 +60,22 @@ func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
 		Logger: w.logger, FailureMessage: "cannot read termination notices from EC2; retrying",
 		RecoveryMessage: "termination notices from EC2 can be read again",
 	}
-	for {
+	ctx, loop := loops.Start(ctx, "read termination notices", loops.Quick)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		notices, err := w.machine.Notices(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
 		failing.Record(err)
+		loop.Fail(err)
 		for _, n := range notices {
 			if !w.seen[n.Kind] {
 				w.seen[n.Kind] = true
 				w.react(ctx, n, stop, yield)
 			}
 		}
-		if !syncs.Sleep(ctx, noticeInterval) {
+		if !loop.Sleep(ctx, noticeInterval, nil) {
 			return nil
 		}
 	}

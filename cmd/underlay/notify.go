@@ -11,7 +11,7 @@ import (
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -53,8 +53,12 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(ending, cancel)()
 	state := systemd.SdNotifyReady + "\n" + systemd.SdNotifyWatchdog
+	ctx, loop := loops.Start(ctx, "report to systemd", loops.Quick)
+	defer loop.Stop()
+	loop.Begin()
 	for wait := 50 * time.Millisecond; ; {
 		status, err := n.check(ctx)
+		loop.Fail(err)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
@@ -66,7 +70,7 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 			state = systemd.SdNotifyWatchdog
 			wait = n.interval
 		}
-		if !syncs.Sleep(ctx, wait) {
+		if !loop.Sleep(ctx, wait, nil) {
 			// A peer that switches clusters will serve again; systemd would kill it after STOPPING.
 			if ending.Err() != nil {
 				n.send(systemd.SdNotifyStopping + "\nSTATUS=" + n.stopping())

@@ -265,6 +265,7 @@ func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 		CacheBytes:      int64(c.Gateway.CacheMiB) << 20,
 		ShutdownTimeout: c.ShutdownTimeout / 2,
 		Logger:          d.log(logging.Gateway),
+		Loops:           &d.meter.Loops,
 		Observe: func(h http.Handler) http.Handler {
 			return d.meter.Gateway(d.instrument("gateway", true, d.shedClients(h)))
 		},

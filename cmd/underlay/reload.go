@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -68,10 +69,14 @@ func (s *settings) forConsole() (list []console.Setting, err error) {
 
 // Serve reloads the settings at each signal until ctx ends.
 func (s *settings) Serve(ctx context.Context, signals <-chan os.Signal, prepare preparer) error {
+	ctx, loop := loops.Start(ctx, "reload the settings", loops.Quick)
+	defer loop.Stop()
 	for {
 		select {
 		case <-signals:
+			loop.Begin()
 			s.reload(prepare)
+			loop.End()
 		case <-ctx.Done():
 			return nil
 		}
@@ -133,7 +138,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 			_ = logging.SetLevels(now.Log.Level, now.Log.Levels) // already validated
 		}
 		d.peer.Tune(tuning(now))
-		d.updateRunFile()
+		_ = d.updateRunFile() // maintainRunFile retries
 		useAccess()
 		d.policy.Replace(d.policyOptions(now))
 		d.useGateways(now)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -43,17 +44,20 @@ func (d *daemon) runFileContent() runfile.Peer {
 	}
 }
 
-func (d *daemon) updateRunFile() {
-	if d.runFile != nil {
-		_ = d.runFile.Update(d.runFileContent()) // maintainRunFile retries
+func (d *daemon) updateRunFile() error {
+	if d.runFile == nil {
+		return nil
 	}
+	return d.runFile.Update(d.runFileContent())
 }
 
 // maintainRunFile updates the run file until ctx ends, because a new member learns the cluster's
 // first secret only after it has joined.
 func (d *daemon) maintainRunFile(ctx context.Context) error {
-	for syncs.Tick(ctx, time.Second) {
-		d.updateRunFile()
+	ctx, loop := loops.Start(ctx, "update the run file", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, time.Second) {
+		loop.Fail(d.updateRunFile())
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/runfile"
@@ -67,6 +68,7 @@ type task = func(context.Context) error
 func (pr *process) serve(ctx context.Context) (err error) {
 	d := &daemon{process: pr, conf: *pr.settings.current.Load(), meter: meter.New(version()),
 		state: peerstate.New(peerstate.Starting), reloaded: make(chan struct{}, 1)}
+	ctx = loops.WithSet(ctx, &d.meter.Loops)
 	d.writes = proxy.NewWrites(d.log(logging.API), d.meter.CountWrite)
 	if err := d.readSecrets(); err != nil {
 		return cli.UsageError{Err: err}

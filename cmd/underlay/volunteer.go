@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -76,7 +77,9 @@ func (d *daemon) serveVolunteer(ctx context.Context) error {
 			"this archive")
 		state.Warned = true
 	}
-	for d.insistOnMirror(ctx, &state) {
+	ctx, loop := loops.Start(ctx, "apply a volunteer's settings", loops.Long)
+	defer loop.Stop()
+	for loop.Begin(); d.insistOnMirror(ctx, &state); loop.Await(ctx, nil, d.reloaded) {
 		if state != stored {
 			data, _ := json.Marshal(state) // it has only plain fields
 			if err := disk.WritePrivate(file, data); err != nil {
@@ -85,10 +88,6 @@ func (d *daemon) serveVolunteer(ctx context.Context) error {
 			} else {
 				stored = state
 			}
-		}
-		select {
-		case <-d.reloaded:
-		case <-ctx.Done():
 		}
 	}
 	return nil
@@ -111,10 +110,12 @@ func (d *daemon) insistOnMirror(ctx context.Context, state *volunteerState) bool
 	failing := logging.Throttle{Logger: d.logger,
 		FailureMessage:  "cannot apply the settings to the mirror; retrying",
 		RecoveryMessage: "applied the settings to the mirror"}
+	loop := loops.Of(ctx)
 	const firstPause = 50 * time.Millisecond
 	for waits, failures := 0, 0; ctx.Err() == nil; {
 		if d.peer.Ready() != nil {
-			syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Second, waits))
+			loop.Skip()
+			loop.Sleep(ctx, syncs.Backoff(firstPause, time.Second, waits), nil)
 			waits++
 			continue
 		}
@@ -125,7 +126,8 @@ func (d *daemon) insistOnMirror(ctx context.Context, state *volunteerState) bool
 		if err == nil {
 			return true
 		}
-		syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Minute, failures))
+		loop.Fail(err)
+		loop.Sleep(ctx, syncs.Backoff(firstPause, time.Minute, failures), nil)
 		failures++
 	}
 	return false

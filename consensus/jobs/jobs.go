@@ -25,6 +25,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -51,7 +52,8 @@ type Attempt interface {
 // Runner runs one feature's jobs on this peer.
 type Runner struct {
 	State  *consensus.Consensus
-	Space  string // the key space of the jobs' records
+	Name   loops.Name // of the loop that runs the jobs
+	Space  string     // the key space of the jobs' records
 	Logger *slog.Logger
 	// Begin records a new attempt at this peer's next job. It returns nil or ErrStopped if there is
 	// no such job. It is called after each change in Space, and again after an error.
@@ -69,16 +71,17 @@ func (r Runner) Serve(ctx context.Context, tasks ...func(context.Context) error)
 		return nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range append(tasks, r.OnChange(r.runNext)) {
+	for _, task := range append(tasks, r.OnChange(r.Name, r.runNext)) {
 		g.Go(func() error { return task(ctx) })
 	}
 	return g.Wait()
 }
 
 // OnChange returns a task for Serve that calls apply at once, and after each change in Space.
-func (r Runner) OnChange(apply func(context.Context) error) func(context.Context) error {
+func (r Runner) OnChange(name loops.Name,
+	apply func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		return records.Follow(ctx, r.State, r.Space, r.Logger, apply)
+		return records.Follow(ctx, r.State, r.Space, r.Logger, name, loops.Quick, apply)
 	}
 }
 
@@ -113,7 +116,10 @@ func supervise(ctx context.Context, a Attempt) error {
 			}
 		}
 	})
+	loop := loops.Of(ctx)
+	loop.Suspend() // a job may take days, and its record shows its progress
 	failure := runWithProblemLog(running, a)
+	loop.Resume()
 	stop(nil)
 	saver.Wait()
 	if ctx.Err() != nil {

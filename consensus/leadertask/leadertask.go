@@ -6,6 +6,7 @@
 package leadertask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -32,7 +34,10 @@ const (
 
 // Task is periodic work that only the leader does. Do and Every are required.
 type Task struct {
-	Name string // names the task in the log
+	Name loops.Name // names the task in the log and in the metrics
+	// Limit is how long Do may show no progress before it counts as hung; 0: loops.Quick. A Do that
+	// has pauses of its own waits with the loop of its context; see [loops.Of].
+	Limit loops.Limit
 	// Every is the pause between two runs. It is rounded, see [syncs.UntilTick].
 	Every time.Duration
 	// First is the pause before the first run of a new leader.
@@ -109,6 +114,8 @@ func (r *runner) lead(ctx, term context.Context) error {
 		return nil
 	}
 	r.seen, r.failures = 0, 0
+	ctx, loop := loops.Start(ctx, r.Name, cmp.Or(r.Limit, loops.Quick))
+	defer loop.Stop()
 	if r.Begin != nil {
 		r.Begin()
 	}
@@ -121,7 +128,10 @@ func (r *runner) lead(ctx, term context.Context) error {
 		if !syncs.Sleep(term, time.Until(due)) || term.Err() != nil || !r.state.Leads() {
 			return nil
 		}
+		loop.Begin()
 		pause, err = r.run(ctx, changed)
+		loop.Fail(err)
+		loop.End()
 		if errors.Is(err, consensus.ErrClosed) {
 			return err
 		}

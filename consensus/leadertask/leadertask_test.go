@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -20,6 +21,7 @@ type fakeState struct {
 	calls  atomic.Int64 // of all methods of State
 
 	elections, changes syncs.Broadcast
+	loops              loops.Set
 }
 
 func (s *fakeState) elect(leads bool) {
@@ -59,7 +61,7 @@ func (s *fakeState) NextValuesIn(ctx context.Context, _ []string, seen uint64) (
 func run(t *testing.T, d Task, f func(s *fakeState)) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &fakeState{}
-		ctx, cancel := context.WithCancel(t.Context())
+		ctx, cancel := context.WithCancel(loops.WithSet(t.Context(), &o.loops))
 		served := make(chan error, 1)
 		go func() { served <- Serve(ctx, o, slog.New(slog.DiscardHandler), d) }()
 		f(o)
@@ -214,4 +216,51 @@ func TestRestEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A task is stuck only if its work hangs or keeps failing, and not while it waits for the lead, for
+// its first run or for a change.
+func TestStuckTasksAreNoticed(t *testing.T) {
+	var hangs, fails atomic.Bool
+	var released syncs.Broadcast
+	d := Task{Name: "test", First: time.Hour, Every: time.Second, Paced: true, Spaces: []string{"a"},
+		Do: func(context.Context) (bool, error) {
+			if hangs.Load() {
+				<-released.Next()
+			}
+			if fails.Load() {
+				return false, errors.New("not now")
+			}
+			return false, nil
+		}}
+	run(t, d, func(s *fakeState) {
+		defer released.Wake()
+		check := func(when string, after time.Duration, want loops.State) {
+			t.Helper()
+			wait(after)
+			got := s.loops.States()["test"]
+			if got.Running != want.Running || got.Hangs != want.Hangs || got.Fails != want.Fails {
+				t.Errorf("%s: got %+v, want %+v", when, got, want)
+			}
+		}
+		s.change(1)
+		check("a follower", time.Hour, loops.State{})
+		s.elect(true)
+		check("before the first run", time.Hour/2, loops.State{Running: true})
+		check("a day without a change", 24*time.Hour, loops.State{Running: true})
+		hangs.Store(true)
+		s.change(2)
+		check("a slow run", 9*time.Minute, loops.State{Running: true})
+		check("a hung run", 2*time.Minute, loops.State{Running: true, Hangs: true})
+		hangs.Store(false)
+		fails.Store(true)
+		released.Wake()
+		check("a short outage", 5*time.Minute, loops.State{Running: true})
+		check("a long outage", 10*time.Minute, loops.State{Running: true, Fails: true})
+		s.elect(false)
+		check("a follower again", time.Second, loops.State{})
+		if got := s.loops.States()["test"]; got.Failures < 15 || got.LastSuccess.IsZero() {
+			t.Errorf("got %+v, want the failures and the last success of its term", got)
+		}
+	})
 }

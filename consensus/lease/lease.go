@@ -24,6 +24,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -221,12 +222,9 @@ func (l *Lease) usable() bool {
 // Serve renews the lease for requests until ctx ends.
 func (l *Lease) Serve(ctx context.Context) {
 	defer l.setOverdue(true)
-	for {
-		select {
-		case <-l.renewNow:
-		case <-ctx.Done():
-			return
-		}
+	ctx, loop := loops.Start(ctx, "renew the lease", loops.Quick)
+	defer loop.Stop()
+	for loop.Await(ctx, nil, l.renewNow) {
 		if !within(l.held.Load().since, l.now(), Duration/2) {
 			l.renewWithRetries(ctx)
 			l.setOverdue(false)

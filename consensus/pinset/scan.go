@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // Query selects pins that meet all conditions that are set. The zero value selects all. Pins are
@@ -213,7 +215,7 @@ func (c *cursor) run(ctx context.Context, q Query,
 	for _, r := range c.ranges {
 		first(r.Iterator)
 	}
-	taken := 0
+	taken, loop := 0, loops.Of(ctx)
 	for r := c.nearest(q.Backward); r != nil; r = c.nearest(q.Backward) {
 		if err := c.interrupted(ctx); err != nil {
 			return here(err)
@@ -221,6 +223,7 @@ func (c *cursor) run(ctx context.Context, q Query,
 		if q.Limit > 0 && taken == q.Limit {
 			return here(nil)
 		}
+		loop.Advance()
 		p, found, err := c.pin(r)
 		if err == nil && found && q.selects(p) {
 			if err = f(p); err == nil {

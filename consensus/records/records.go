@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -204,14 +205,19 @@ func LastChange(s State, space string, seen uint64) (uint64, error) {
 const retryPause = time.Second
 
 // Follow calls apply immediately and after every change in a space, until ctx ends. It retries a
-// failed call.
-func Follow(ctx context.Context, s State, space string, logger *slog.Logger,
-	apply func(context.Context) error) error {
+// failed call. The calls are the rounds of a loop with the given name.
+func Follow(ctx context.Context, s State, space string, logger *slog.Logger, name loops.Name,
+	limit loops.Limit, apply func(context.Context) error) error {
+	ctx, loop := loops.Start(ctx, name, limit)
+	defer loop.Stop()
 	for seen := uint64(0); ; {
 		next, err := s.NextValues(ctx, space, seen)
+		loop.Begin()
 		if err == nil {
 			err = apply(ctx)
 		}
+		loop.Fail(err)
+		loop.End()
 		switch {
 		case ctx.Err() != nil || errors.Is(err, consensus.ErrClosed):
 			return nil

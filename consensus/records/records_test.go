@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -100,7 +101,7 @@ func TestFollow(t *testing.T) {
 	seen := make(chan []string, 100)
 	failed, done := false, make(chan error, 1)
 	go func() {
-		done <- records.Follow(ctx, state, "fruit", slog.New(slog.DiscardHandler),
+		done <- records.Follow(ctx, state, "fruit", slog.New(slog.DiscardHandler), "test", loops.Quick,
 			func(ctx context.Context) error {
 				if !failed {
 					failed = true

@@ -47,7 +47,9 @@ tests:
       - {series: 'underlay_http_requests_total{cluster="prod", instance="one", api="gateway", code="2xx"}', values: '0+90x500'}
       - {series: 'underlay_http_requests_total{cluster="prod", instance="one", api="gateway", code="5xx"}', values: '0+1x500'}
       - {series: 'underlay_gateway_refusals_total{cluster="prod", instance="one", kind="full"}', values: '0+1x500'}
+      - {series: 'underlay_loop_stuck{cluster="prod", instance="one", loop="verify blocks"}', values: '0x446 1x3 0x50'}
     alert_rule_test:
+      - {alertname: UnderlayLoopStuck, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayNoLeader, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayNothingToWatch, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayPeerDown, eval_time: 450m, exp_alerts: []}
@@ -204,6 +206,22 @@ tests:
             exp_annotations:
               summary: "one is 2000 entries behind."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-peer-lags
+  - name: UnderlayLoopStuck, but not on a peer without a leader
+    interval: 1m
+    input_series:
+      - {series: 'underlay_loop_stuck{cluster="prod", instance="one", loop="remove expired pins"}', values: '1x20'}
+      - {series: 'underlay_loop_stuck{cluster="prod", instance="one", loop="verify blocks"}', values: '0x20'}
+      - {series: 'underlay_loop_stuck{cluster="prod", instance="two", loop="renew the lease"}', values: '1x20'}
+      - {series: 'underlay_raft_has_leader{cluster="prod", instance="one"}', values: '1x20'}
+      - {series: 'underlay_raft_has_leader{cluster="prod", instance="two"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: UnderlayLoopStuck
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one, loop: remove expired pins}
+            exp_annotations:
+              summary: "The background work 'remove expired pins' hangs or keeps failing on one."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#background-work-is-stuck
   - name: UnderlayWritesSlow
     interval: 1m
     input_series:

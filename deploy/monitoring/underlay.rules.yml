@@ -80,6 +80,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} entries behind."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-peer-lags
+      # Without a leader much work fails, and UnderlayNoLeader or UnderlayPeerNotReady names the cause.
+      - alert: UnderlayLoopStuck
+        expr: |
+          underlay_loop_stuck == 1 unless on (cluster, instance) underlay_raft_has_leader == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The background work '{{ $labels.loop }}' hangs or keeps failing on {{ $labels.instance }}."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#background-work-is-stuck
   - name: underlay-writes
     rules:
       - alert: UnderlayWritesSlow

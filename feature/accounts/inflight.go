@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -76,7 +76,9 @@ func (r *Registry) track(ctx context.Context, f *inFlight) (_ context.Context, e
 
 // expire cancels endless requests with an expired credential, until ctx ends.
 func (r *Registry) expire(ctx context.Context) error {
-	for syncs.Tick(ctx, expiryInterval) {
+	ctx, loop := loops.Start(ctx, "end the requests of expired credentials", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, expiryInterval) {
 		r.running.cancelRevoked(r.cached(), r.peers.Now())
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -74,7 +75,8 @@ func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, e
 func (r *Registry) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		return records.Follow(ctx, r.values, space.Access, r.logger, r.update)
+		return records.Follow(ctx, r.values, space.Access, r.logger, "follow the credentials",
+			loops.Quick, r.update)
 	})
 	g.Go(func() error { return r.shareSettings(ctx) })
 	g.Go(func() error { return r.expire(ctx) })

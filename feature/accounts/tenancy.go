@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -45,18 +46,17 @@ func (r *Registry) setWantsTenants(wanted bool) {
 // shareSettings keeps this peer's tenancy setting in the tenancy record, until ctx ends. It also
 // records this peer's issuer in the OpenID Connect accounts that have none.
 func (r *Registry) shareSettings(ctx context.Context) error {
-	for {
-		select {
-		case <-r.wakeShare:
-		case <-ctx.Done():
-			return nil
-		}
+	ctx, loop := loops.Start(ctx, "share the access settings", loops.Quick)
+	defer loop.Stop()
+	for loop.Await(ctx, nil, r.wakeShare) {
 		err := errors.Join(r.shareTenants(ctx), r.assignIssuer(ctx))
+		loop.Fail(err)
 		if err != nil && syncs.Sleep(ctx, unavailableWait) {
 			r.logger.Debug("could not share the access settings; retrying", "error", err)
 			syncs.Notify(r.wakeShare)
 		}
 	}
+	return nil
 }
 
 // shareTenants commits this peer's setting access.tenants to the tenancy record. It adds nothing

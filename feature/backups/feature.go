@@ -147,7 +147,9 @@ func (b *Backups) Feature() feature.Feature {
 }
 
 func (b *Backups) serve(ctx context.Context) error {
-	runner := jobs.Runner{State: b.state, Space: space.Backup, Logger: b.o.Logger, Begin: b.beginOwn}
-	return runner.Serve(ctx, runner.OnChange(b.fallback.follow), runner.OnChange(b.endSources),
-		b.schedule)
+	runner := jobs.Runner{Name: "run backup jobs", State: b.state, Space: space.Backup,
+		Logger: b.o.Logger, Begin: b.beginOwn}
+	return runner.Serve(ctx,
+		runner.OnChange("offer the backup as a source of blocks", b.fallback.follow),
+		runner.OnChange("close the sources of restores", b.endSources), b.schedule)
 }

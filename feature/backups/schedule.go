@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -47,15 +47,19 @@ func (b *Backups) schedule(ctx context.Context) error {
 	failures := logging.Throttle{Logger: b.o.Logger,
 		FailureMessage:  "cannot start or resume a backup job",
 		RecoveryMessage: "backup jobs start again"}
-	for syncs.Tick(ctx, tick) {
+	ctx, loop := loops.Start(ctx, "schedule backups", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, tick) {
 		if b.peer.Ready() != nil {
 			// Restart the timer for stalled jobs, because no job can save progress without a leader.
 			s.changed = time.Now()
+			loop.Skip()
 			continue
 		}
 		if err := s.step(ctx); ctx.Err() == nil && !errors.Is(err, errLostRace) &&
 			!errors.Is(err, errBusy) {
 			failures.Record(err)
+			loop.Fail(err)
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -55,7 +55,7 @@ func (b *Backups) endSources(ctx context.Context) error {
 				}
 			}
 		}
-		if !syncs.Sleep(ctx, pause) {
+		if !loops.Of(ctx).Sleep(ctx, pause, nil) {
 			return nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -45,6 +46,7 @@ func (s *scheduler) serve(ctx context.Context) (more bool, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var seen uint64
+	loop := loops.Of(ctx)
 	for ctx.Err() == nil && s.peer.Leadership().Leads() {
 		// The health report names unreadable records.
 		all, err := s.table.Readable(consensus.WithStale(ctx), func(records.UnreadableRecord) {})
@@ -53,7 +55,9 @@ func (s *scheduler) serve(ctx context.Context) (more bool, _ error) {
 		}
 		s.startDue(ctx, all)
 		waiting, stop := context.WithTimeout(ctx, syncs.UntilTick(time.Second))
+		loop.End()
 		changed, _ := s.state.NextValues(waiting, space.Mirror, seen) // the next read reports a failure
+		loop.Begin()
 		stop()
 		seen = max(seen, changed)
 	}

@@ -16,9 +16,9 @@ import (
 // Serve runs this peer's moves, oldest first, until ctx ends. It also connects to the source nodes
 // of every member's moves.
 func (m *Moves) Serve(ctx context.Context) error {
-	runner := jobs.Runner{State: m.o.State, Space: space.Move, Logger: m.o.Logger, Begin: m.begin,
-		Cleanup: m.cleanUp}
-	return runner.Serve(ctx, runner.OnChange(m.connect))
+	runner := jobs.Runner{Name: "run adoptions and exports", State: m.o.State, Space: space.Move,
+		Logger: m.o.Logger, Begin: m.begin, Cleanup: m.cleanUp}
+	return runner.Serve(ctx, runner.OnChange("connect to the sources of adoptions", m.connect))
 }
 
 // begin starts an attempt at this peer's oldest unfinished move.

@@ -136,8 +136,8 @@ func testShareEnds(c caller) {
 // rewriteObjects does the leader's work after a change of the kind.
 func (c caller) rewriteObjects() {
 	for _, d := range c.Buckets().LeaderTasks() {
-		testkit.Eventually(c.t, time.Minute, d.Name, func() bool {
-			if !strings.Contains(d.Name, "kind") {
+		testkit.Eventually(c.t, time.Minute, string(d.Name), func() bool {
+			if !strings.Contains(string(d.Name), "kind") {
 				return true
 			}
 			more, err := d.Do(consensus.AsOperator(c.t.Context()))

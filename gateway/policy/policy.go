@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/weburl"
 )
@@ -142,29 +143,34 @@ func (p *Policy) Serve(ctx context.Context) error {
 func (p *Policy) pollSources(ctx context.Context, isNew bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	poll := func(lists func() []*list, check func() (changed bool, next time.Duration)) {
+	poll := func(name loops.Name, lists func() []*list,
+		check func(context.Context) (changed bool, next time.Duration)) {
+		ctx, loop := loops.Start(ctx, name, loops.Quick)
+		defer loop.Stop()
+		loop.Begin()
 		for quiet := isNew; ctx.Err() == nil; quiet = false {
 			before := lists()
-			changed, next := check()
+			changed, next := check(ctx)
 			if changed {
 				p.rebuildRules()
 			}
 			if changed && !quiet {
 				p.report(before, lists())
 			}
-			syncs.Sleep(ctx, next)
+			loop.Sleep(ctx, next, nil)
 		}
 	}
 	for _, d := range p.dirs {
 		running.Go(func() {
-			poll(func() []*list { return d.result.Load().lists },
-				func() (bool, time.Duration) { return d.scan(false), syncs.UntilTick(scanEvery) })
+			poll("scan the folders of denylists", func() []*list { return d.result.Load().lists },
+				func(context.Context) (bool, time.Duration) {
+					return d.scan(false), syncs.UntilTick(scanEvery)
+				})
 		})
 	}
 	for _, s := range p.subscriptions {
 		running.Go(func() {
-			poll(func() []*list { return []*list{s.list.Load()} },
-				func() (bool, time.Duration) { return s.refresh(ctx) })
+			poll("fetch denylists", func() []*list { return []*list{s.list.Load()} }, s.refresh)
 		})
 	}
 	return func() { cancel(); running.Wait() }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/weburl"
 )
@@ -75,6 +76,7 @@ func (s *subscription) refresh(ctx context.Context) (changed bool, next time.Dur
 	}
 	next = syncs.Backoff(firstRetry, s.interval, s.failures)
 	s.failures++
+	loops.Of(ctx).Fail(err)
 	if ctx.Err() == nil {
 		s.log.Error("could not fetch a denylist; the previous version stays in force",
 			"error", err, "rules", cmp.Or(s.list.Load(), &list{}).size, "next attempt in", next)

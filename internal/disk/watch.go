@@ -11,7 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // The volumes of the consensus, which does not depend on package api.
@@ -95,7 +95,9 @@ func (w *Watch) Serve(ctx context.Context, log *slog.Logger, checked func()) {
 func (w *Watch) run(ctx context.Context, log *slog.Logger, checked func()) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	for last := time.Now(); syncs.Tick(ctx, checkInterval); {
+	ctx, loop := loops.Start(ctx, "check the volumes", loops.Quick)
+	defer loop.Stop()
+	for last := time.Now(); loop.Tick(ctx, checkInterval); {
 		step := min(time.Since(last), maxStep)
 		last = time.Now()
 		var sick []api.SickVolume

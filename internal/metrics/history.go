@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // This file keeps a few metrics for an hour, for users of a peer without a Prometheus server.
@@ -54,14 +56,13 @@ func NewHistory(from prometheus.Gatherer, lines ...Line) *History {
 func (h *History) Serve(ctx context.Context) error {
 	tick := time.NewTicker(SampleInterval)
 	defer tick.Stop()
-	for {
+	ctx, loop := loops.Start(ctx, "sample the metrics", loops.Quick)
+	defer loop.Stop()
+	loop.Begin()
+	for ok := true; ok; ok = loop.Await(ctx, tick.C, nil) {
 		h.sample(time.Now())
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // Hour returns the whole history. The caller must not change its values.

@@ -15,6 +15,8 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/loops"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -56,14 +58,16 @@ func (cl *collector) collect(ctx context.Context, wait time.Duration,
 
 // runExclusive runs one walk at a time, and adds processors for it.
 func (cl *collector) runExclusive(ctx context.Context, walk func() error) error {
-	select {
-	case cl.walkToken <- struct{}{}:
-		defer func() { <-cl.walkToken }()
-		defer addProcessors()()
-		return walk()
-	case <-ctx.Done():
-		return ctx.Err()
+	loop := loops.Of(ctx)
+	loop.Suspend() // the running walk may take hours
+	err := syncs.Send(ctx, cl.walkToken, struct{}{})
+	loop.Resume()
+	if err != nil {
+		return err
 	}
+	defer func() { <-cl.walkToken }()
+	defer addProcessors()()
+	return walk()
 }
 
 // Collect removes all blocks that no pin, file or running request needs, and frees their space.

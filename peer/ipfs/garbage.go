@@ -10,6 +10,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -187,6 +188,9 @@ func (m *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) 
 	shared := u.Shared(ctx)
 	if shared {
 		m.pins.weighRemovals(ctx)
+	}
+	if time.Now().Before(m.garbage.next) { // the last walk may have failed
+		loops.Of(ctx).Skip()
 	}
 	due, err := m.garbageWalkDue(shared)
 	if err != nil || !due {

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -132,56 +133,61 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	relief := &m.store.Waiters
 	full := relief.Open()
 	defer relief.Close()
-	makeSpace := func() error {
-		m.endPausedIfFull(ctx, u.EndPausedUploads)
-		return m.makeSpace(ctx, u.DropUnwanted)
-	}
 	atOnce := make(chan struct{}, 1)
 	atOnce <- struct{}{}
-	tasks := []struct {
-		pause time.Duration
-		now   <-chan struct{} // ends the pause early; may be nil
-		do    func() error
-	}{
-		{checkEvery, full, func() error {
-			if err := relief.WakeAfter(makeSpace); err != nil {
+	tasks := []maintenanceTask{
+		{"collect garbage", loops.Long, checkEvery, full, func(ctx context.Context) error {
+			if err := relief.WakeAfter(func() error {
+				m.endPausedIfFull(ctx, u.EndPausedUploads)
+				return m.makeSpace(ctx, u.DropUnwanted)
+			}); err != nil {
 				return err
 			}
 			return m.updateGarbage(ctx, u)
 		}},
-		{checkEvery, atOnce, func() error { return m.checkCopies(ctx, u.CheckFiles) }},
-		{checkEvery, nil, func() error { return m.CheckPins(ctx, u.DropUnwanted) }},
-		{checkEvery, nil, func() error { return m.repair(ctx) }},
-		{checkEvery, nil, func() error { return m.store.Merge(ctx) }},
-		{findLostEvery, nil, m.store.FindLost},
-		{checkEvery, nil, func() error { return m.scrub(ctx, u.VerifyEvery()) }},
-		{generationEvery, nil, func() error { _, err := m.store.NextGeneration(); return err }},
+		{"check the copies after a loss", loops.Long, checkEvery, atOnce,
+			func(ctx context.Context) error { return m.checkCopies(ctx, u.CheckFiles) }},
+		{"check the pins after a new index", loops.Long, checkEvery, nil,
+			func(ctx context.Context) error { return m.CheckPins(ctx, u.DropUnwanted) }},
+		{"repair blocks", loops.Long, checkEvery, nil, m.repair},
+		{"merge small packs", loops.Long, checkEvery, nil, m.store.Merge},
+		{"look for lost packs", loops.Long, findLostEvery, nil,
+			func(context.Context) error { return m.store.FindLost() }},
+		{"verify blocks", loops.Long, checkEvery, nil,
+			func(ctx context.Context) error { return m.scrub(ctx, u.VerifyEvery()) }},
+		{"begin a generation of blocks", loops.Quick, generationEvery, nil,
+			func(context.Context) error { _, err := m.store.NextGeneration(); return err }},
 	}
 	var running sync.WaitGroup
 	for _, t := range tasks {
-		running.Go(func() { m.every(ctx, t.pause, t.now, t.do) })
+		running.Go(func() { m.every(ctx, t) })
 	}
 	running.Wait()
 	return nil
 }
 
-// every calls f repeatedly until ctx ends. It logs an error when it differs from the last one.
-func (m *packMaintainer) every(ctx context.Context, pause time.Duration, now <-chan struct{},
-	f func() error) {
+// maintenanceTask is one loop of Serve.
+type maintenanceTask struct {
+	name  loops.Name
+	limit loops.Limit
+	pause time.Duration
+	now   <-chan struct{} // ends the pause early; may be nil
+	do    func(context.Context) error
+}
+
+// every repeats a task until ctx ends. It logs an error when it differs from the last one.
+func (m *packMaintainer) every(ctx context.Context, t maintenanceTask) {
 	last := ""
-	tick := time.NewTicker(pause)
+	tick := time.NewTicker(t.pause)
 	defer tick.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		case <-now:
-		}
-		err := f()
+	ctx, loop := loops.Start(ctx, t.name, t.limit)
+	defer loop.Stop()
+	for loop.Await(ctx, tick.C, t.now) {
+		err := t.do(ctx)
 		if ctx.Err() != nil {
 			return
 		}
+		loop.Fail(err)
 		if err != nil && err.Error() != last {
 			m.log.Warn("block store maintenance failed; retrying", "error", err)
 		}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -159,7 +160,7 @@ func (t *pinTable) eachAt(ctx context.Context, instant func(open func()),
 		return fmt.Errorf("list local pins: %w", err)
 	}
 	defer results.Close()
-	for {
+	for loop := loops.Of(ctx); ; loop.Advance() {
 		entry, more := results.NextSync()
 		select {
 		case <-ctx.Done():

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
@@ -67,7 +68,11 @@ func (r *repairState) nextBatch(store *packs.Store, size int) ([]packs.MissingBl
 func (m *packMaintainer) repair(ctx context.Context) error {
 	last := &m.repairs
 	missing := m.store.Stats().Missing
-	if missing == 0 || missing <= last.left && !last.due() && !m.urgent.Swap(false) {
+	if missing == 0 {
+		return nil
+	}
+	if missing <= last.left && !last.due() && !m.urgent.Swap(false) {
+		loops.Of(ctx).Skip()
 		return nil
 	}
 	repaired, err := m.fetchBatches(ctx)
@@ -100,6 +105,7 @@ func (m *packMaintainer) fetchBatches(ctx context.Context) (repaired int64, err 
 			return now, err
 		}
 		repaired = now
+		loops.Of(ctx).Advance()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -24,6 +25,7 @@ func (m *packMaintainer) scrub(ctx context.Context, every time.Duration) error {
 	}
 	limit := rate.NewLimiter(scrubRate, scrubRate)
 	pace := func(ctx context.Context, bytes int) error {
+		loops.Of(ctx).Advance()
 		return limit.WaitN(ctx, min(bytes, scrubRate))
 	}
 	for {

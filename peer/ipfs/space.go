@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -153,8 +154,12 @@ func (m *packMaintainer) free(ctx context.Context, bytes int64, all bool) (freed
 func (m *packMaintainer) CheckPins(ctx context.Context,
 	dropUnwanted func(context.Context) error) error {
 	doubtful, err := m.store.Untrusted()
-	if err != nil || !doubtful || !m.checkRetry.due() {
+	if err != nil || !doubtful {
 		return err
+	}
+	if !m.checkRetry.due() {
+		loops.Of(ctx).Skip()
+		return nil
 	}
 	if m.pins.mayCollect() != nil { // dropUnwanted would read all pins in vain
 		return nil
@@ -203,7 +208,9 @@ func (w *freeSpaceWatch) note(removed uint64, free, kept int64) bool {
 // WatchFreeSpace calls gained whenever a pin that did not fit may fit now, until ctx ends.
 func (m *packMaintainer) WatchFreeSpace(ctx context.Context, gained func()) error {
 	var w freeSpaceWatch
-	for syncs.Tick(ctx, freeSpaceEvery) {
+	ctx, loop := loops.Start(ctx, "watch the free space", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, freeSpaceEvery) {
 		free, _ := m.store.FreeSpace() // Serve logs the error
 		if w.note(m.pins.pinner.table.removed.Load(), free, m.store.Stats().Kept) {
 			gained()

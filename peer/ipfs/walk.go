@@ -13,6 +13,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -121,7 +122,7 @@ func (w *walk) reach(c cid.Cid) error {
 // finish marks the blocks below the roots so far. It works depth first, so that few blocks wait.
 func (w *walk) finish(ctx context.Context) error {
 	ctx = blocks.CacheOnly(ctx)
-	for len(w.unread) > 0 && ctx.Err() == nil {
+	for loop := loops.Of(ctx); len(w.unread) > 0 && ctx.Err() == nil; loop.Advance() {
 		rest := max(0, len(w.unread)-walkReaders)
 		some := slices.Clone(w.unread[rest:])
 		w.unread = w.unread[:rest]

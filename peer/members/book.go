@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -165,17 +165,20 @@ func (m *Membership) announce(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for {
+	ctx, loop := loops.Start(ctx, "record this peer's addresses", loops.Quick)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		// Finish the upgrade of a newly founded cluster before writing this peer's record. Otherwise the
 		// cluster would briefly report that it can be rolled back to the previous release.
 		err := errors.Join(m.finishNewCluster(ctx), m.finishPreviousUpgrade(ctx), m.Book.Announce(ctx))
+		loop.Fail(err)
 		pause := announceInterval
 		if err != nil && ctx.Err() == nil {
 			m.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 			// Retry soon, because a new member is not ready until its record is written.
 			pause = bookInterval
 		}
-		if !syncs.Tick(ctx, pause) {
+		if !loop.Tick(ctx, pause) {
 			return nil
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/liveness"
 )
@@ -44,7 +45,9 @@ type connWatch struct {
 func (w *connWatch) run(ctx context.Context) {
 	defer w.monitor.Wait()
 	comparisons, ctx := newLoopSet(ctx, w.compareWith)
-	for pause := watchInterval; syncs.Tick(ctx, pause); {
+	ctx, loop := loops.Start(ctx, "find dead connections", loops.Quick)
+	defer loop.Stop()
+	for pause := watchInterval; loop.Tick(ctx, pause); {
 		w.monitor.PingIdle(ctx, w.connsInUse())
 		controls := w.controls()
 		comparisons.runFor(controls)

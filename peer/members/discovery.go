@@ -14,6 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
@@ -89,22 +90,28 @@ func (d *discoverer) discover(ctx context.Context) error {
 	if d.o.Discovery == nil {
 		return nil
 	}
-	loops, ctx := newLoopSet(ctx, d.watchAddr)
+	watches, ctx := newLoopSet(ctx, d.watchAddr)
 	failures := logging.Throttle{
 		Logger: d.o.Logger, FailureMessage: "peer discovery is incomplete; retrying",
 		RecoveryMessage: "peer discovery works again",
 	}
+	ctx, loop := loops.Start(ctx, "discover peers", loops.Quick)
+	defer loop.Stop()
 	for {
+		loop.Begin()
 		addrs, err := d.o.Discovery.Addrs(ctx)
 		if ctx.Err() == nil {
 			failures.Record(err)
 		}
 		if err == nil || len(addrs) > 0 {
 			d.replace(addrs)
-			loops.runFor(addrs)
+			watches.runFor(addrs)
+		} else {
+			loop.Fail(err)
 		}
+		loop.End()
 		if !d.awaitNextDiscovery(ctx) {
-			return loops.stop()
+			return watches.stop()
 		}
 	}
 }
@@ -125,7 +132,10 @@ func (d *discoverer) awaitNextDiscovery(ctx context.Context) bool {
 // because addresses are reused. It returns ErrClone if the address has a clone of this peer that
 // started first.
 func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
+	ctx, loop := loops.Start(ctx, "identify discovered peers", loops.Quick)
+	defer loop.Stop()
 	for last := (handshake{}); ; {
+		loop.Begin()
 		id, err := d.connectToAddr(ctx, addr)
 		if ctx.Err() != nil {
 			return nil
@@ -139,6 +149,7 @@ func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
 		if err == nil {
 			syncs.Notify(d.contacts.newPeers)
 		}
+		loop.End() // an address where nobody answers is no failure of this peer
 		// This peer's own address needs no watching.
 		if last.id == d.o.Host.ID() || !syncs.Sleep(ctx, retryInterval) ||
 			err == nil && !d.awaitDisconnect(ctx, id) {

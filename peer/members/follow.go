@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -40,14 +41,16 @@ const (
 // followAll runs a loop for each peer that peersToFollow lists, until ctx ends. An error means that
 // this peer must stop.
 func (m *Membership) followAll(ctx context.Context) error {
-	loops, ctx := newLoopSet(ctx, m.follow)
+	followers, ctx := newLoopSet(ctx, m.follow)
 	var book map[peer.ID]member
 	var readAt uint64 // the applied index before book was read
-	for {
+	ctx, loop := loops.Start(ctx, "follow the list of members", loops.Quick)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		if applied := m.o.Consensus.Applied(); book == nil || applied != readAt {
 			var err error
 			if book, err = m.Book.readLocal(ctx); err != nil && ctx.Err() == nil {
-				return errors.Join(err, loops.stop())
+				return errors.Join(err, followers.stop())
 			}
 			readAt = applied
 			for id, record := range book {
@@ -57,9 +60,9 @@ func (m *Membership) followAll(ctx context.Context) error {
 		m.admitNodes(book)
 		ids := m.peersToFollow(ctx, book)
 		m.Contacts.setFollowed(ids)
-		loops.runFor(ids)
-		if !sleep(ctx, syncs.UntilTick(bookInterval), m.Contacts.newPeers) {
-			return loops.stop()
+		followers.runFor(ids)
+		if !loop.Sleep(ctx, syncs.UntilTick(bookInterval), m.Contacts.newPeers) {
+			return followers.stop()
 		}
 	}
 }
@@ -98,7 +101,9 @@ func (m *Membership) follow(ctx context.Context, id peer.ID) error {
 	watch := connWatch{o: m.o, contacts: m.Contacts, id: id, nodeNetwork: m.o.Node.PeerHost.Network(),
 		addrs: m.Book.recordedAddrs}
 	watching.Go(func() { watch.run(ctx) })
-	for {
+	ctx, loop := loops.Start(ctx, "greet the members", loops.Quick)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		pause := retryInterval
 		if m.Contacts.Connected(id) {
 			if err := m.sendHelloIfDue(ctx, id); errors.Is(err, ErrClone) {
@@ -110,7 +115,7 @@ func (m *Membership) follow(ctx context.Context, id peer.ID) error {
 		} else {
 			peerDials.start("", retryInterval, func() { m.dialRecorded(ctx, id) })
 		}
-		if !sleep(ctx, pause, m.Contacts.wakeups(id)) {
+		if !loop.Sleep(ctx, pause, m.Contacts.wakeups(id)) {
 			return nil
 		}
 	}

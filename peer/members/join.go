@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // joinInterval is the pause between attempts to join.
@@ -71,7 +71,9 @@ type Joiner struct {
 func (j *Joiner) stayMember(ctx context.Context) error {
 	var joined time.Time
 	j.recallRemoval(ctx)
-	for {
+	ctx, loop := loops.Start(ctx, "stay a member", loops.Quick)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		// A peer outside any cluster has no members to list, so the error is ignored.
 		members, _ := j.o.Consensus.RaftConfig.Peers(ctx)
 		if err := j.checkSplit(ctx, members); err != nil {
@@ -106,7 +108,7 @@ func (j *Joiner) stayMember(ctx context.Context) error {
 			j.o.Logger.Info("not a member yet; will ask again", "via", via, "error", why)
 		}
 		j.setExclusion(why)
-		if !syncs.Tick(ctx, joinInterval) {
+		if !loop.Tick(ctx, joinInterval) {
 			return nil
 		}
 	}

@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -45,14 +44,4 @@ func (s *loopSet[K]) runFor(keys []K) {
 func (s *loopSet[K]) stop() error {
 	s.runFor(nil)
 	return s.group.Wait()
-}
-
-// sleep waits for the pause or for a value on wake. It returns false when ctx ends.
-func sleep(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
-	select {
-	case <-time.After(pause):
-	case <-wake:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -111,17 +112,11 @@ func drain(signal chan struct{}) {
 
 // serve runs a recount whenever one is requested, with a pause after each, until ctx is cancelled.
 func (r *recounter) serve(ctx context.Context) {
-	for ctx.Err() == nil {
-		select {
-		case <-r.requested:
-		case <-ctx.Done():
-			return
-		}
-		select {
-		case <-time.After(r.recount(ctx)):
-		case <-r.changed:
-		case <-ctx.Done():
-		}
+	ctx, loop := loops.Start(ctx, "recount the copies of all pins", loops.Long)
+	defer loop.Stop()
+	for loop.Await(ctx, nil, r.requested) {
+		loop.Sleep(ctx, r.recount(ctx), r.changed)
+		loop.Skip() // nothing happens until the next request
 	}
 }
 
@@ -133,6 +128,7 @@ func (r *recounter) recount(ctx context.Context) (pause time.Duration) {
 	r.cancel = cancel
 	r.mu.Unlock()
 	if !r.awaitScans(ctx) {
+		loops.Of(ctx).Skip()
 		return 0
 	}
 	r.mu.Lock()
@@ -144,8 +140,10 @@ func (r *recounter) recount(ctx context.Context) (pause time.Duration) {
 	pause = max(countPause, pauseFactor*time.Since(begin))
 	switch {
 	case ctx.Err() != nil:
+		loops.Of(ctx).Skip()
 		return countPause
 	case err != nil:
+		loops.Of(ctx).Fail(err)
 		r.logger.Debug("cannot count the copies of the pins", "error", err)
 	default:
 		r.save(states, found, 2*pause)
@@ -163,6 +161,9 @@ func (r *recounter) awaitScans(ctx context.Context) bool {
 	if pins < scanRate {
 		return true
 	}
+	loop := loops.Of(ctx)
+	loop.Suspend()
+	defer loop.Resume()
 	if !syncs.Sleep(ctx, time.Duration(pins/scanRate)*time.Second) {
 		return false
 	}
@@ -179,6 +180,7 @@ func (r *recounter) awaitScans(ctx context.Context) bool {
 func (r *recounter) count(ctx context.Context) (*count, error) {
 	found := newCount()
 	found.Pins.AsOf = time.Now()
+	loop := loops.Of(ctx)
 	err := r.pins.StatusAll(consensus.WithStale(ctx), clusterapi.TrackerStatusUndefined,
 		func(s pinstatus.Status) (err error) {
 			var e pinset.Entry
@@ -186,6 +188,7 @@ func (r *recounter) count(ctx context.Context) (*count, error) {
 				e, err = r.pins.AppliedEntry(ctx, s.Cid)
 			}
 			found.add(s, wasSeen(e), 1)
+			loop.Advance()
 			return err
 		})
 	if err != nil {

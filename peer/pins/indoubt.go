@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -56,7 +56,9 @@ func (p *inDoubtPins) recheckLocalPin(pin clusterapi.Pin, err error) {
 // serve resolves in-doubt pins until ctx ends. After inDoubtTimeout, the current pinset
 // shows whether a pin was committed.
 func (p *inDoubtPins) serve(ctx context.Context) error {
-	for syncs.Tick(ctx, resolveInterval) {
+	ctx, loop := loops.Start(ctx, "resolve pins in doubt", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, resolveInterval) {
 		p.resolveOlder(ctx, time.Now().Add(-inDoubtTimeout))
 	}
 	return nil
@@ -70,6 +72,7 @@ func (p *inDoubtPins) resolveOlder(ctx context.Context, before time.Time) {
 		return
 	}
 	pins, err := p.state.Pins(ctx) // on an error, such as no leader, the pins stay in doubt
+	loops.Of(ctx).Fail(err)
 	for _, d := range due {
 		if err != nil || !p.releaseIfResolved(ctx, pins, d) {
 			d.since = time.Now() // the pin is checked again after another inDoubtTimeout

@@ -14,7 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -45,13 +45,17 @@ type sizeMeter struct {
 // settleSizes measures pins that count toward a quota but were committed with an unknown size,
 // until ctx ends. Failed measurements are retried after a pause.
 func (m *sizeMeter) settleSizes(ctx context.Context) error {
-	for {
+	ctx, loop := loops.Start(ctx, "measure pins for quotas", loops.Long)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		began := time.Now()
-		err := errors.Join(m.settleAll(ctx), m.correctCharges(ctx))
+		err := m.settleAll(ctx)
+		loop.Fail(err)
+		err = errors.Join(err, m.correctCharges(ctx)) // these fail while a holder is away
 		if err != nil && ctx.Err() == nil {
 			m.logger.Debug("could not measure some pins; retrying", "error", err)
 		}
-		if !syncs.Tick(ctx, max(minSizePause, sizePauseFactor*time.Since(began))) {
+		if !loop.Tick(ctx, max(minSizePause, sizePauseFactor*time.Since(began))) {
 			return nil
 		}
 	}
@@ -65,6 +69,7 @@ func (m *sizeMeter) settleAll(ctx context.Context) error {
 			return err
 		}
 		after = cids[len(cids)-1]
+		loops.Of(ctx).Advance()
 		if err := m.settleBatch(ctx, cids); err != nil {
 			return err
 		}

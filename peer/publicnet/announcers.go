@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -130,7 +131,9 @@ func (s *Service) myTrees(ctx context.Context, trees map[string]cid.Cid, isNew b
 func (s *Service) watch(ctx context.Context, absent chan<- struct{}) {
 	var trees map[string]cid.Cid
 	var members []peer.ID
-	for syncs.Tick(ctx, watchEvery) {
+	ctx, loop := loops.Start(ctx, "watch the files and the announcers", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, watchEvery) {
 		if now, err := s.o.Stores(ctx); err == nil {
 			left := slices.ContainsFunc(members, func(id peer.ID) bool { return !slices.Contains(now, id) })
 			members = now

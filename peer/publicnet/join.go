@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -78,7 +79,9 @@ func addressesOf(node *core.IpfsNode, ids []peer.ID) (found []peer.AddrInfo) {
 func (s *Service) stayJoined(ctx context.Context) {
 	var dialed, asked, saved time.Time
 	savedNodes := 0
-	for wait := time.Second; syncs.Tick(ctx, wait); wait = pollEvery {
+	ctx, loop := loops.Start(ctx, "stay in the public network", loops.Quick)
+	defer loop.Stop()
+	for wait := time.Second; loop.Tick(ctx, wait); wait = pollEvery {
 		var err error
 		known, connected := outsideNodes(s.o.Node)
 		if connected == 0 || connected < minNodes && time.Since(dialed) > redialEvery {
@@ -96,6 +99,9 @@ func (s *Service) stayJoined(ctx context.Context) {
 			if err = errors.Join(err, failure); failure == nil {
 				saved, savedNodes = time.Now(), len(some)
 			}
+		}
+		if connected == 0 { // some dials always fail
+			loop.Fail(err)
 		}
 		if err != nil && ctx.Err() == nil {
 			s.o.Logger.Debug("cannot keep the connection with the public network; retrying",

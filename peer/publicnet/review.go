@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p-kad-dht/amino"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
@@ -79,14 +80,18 @@ func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
 	forgotten := time.Time{}
 	regular := time.NewTimer(firstReview)
 	defer regular.Stop()
+	ctx, loop := loops.Start(ctx, "review the announcements", loops.Long)
+	defer loop.Stop()
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return
 		case <-absent:
+			loop.Begin()
 			err = r.review(ctx, func(cid.Cid) error { return nil })
 		case <-regular.C:
+			loop.Begin()
 			began := time.Now()
 			err = r.countOverdue(ctx)
 			work := time.Since(began) - r.waited
@@ -96,6 +101,8 @@ func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
 			forgotten = time.Now()
 			err = ipfs.ForgetAnnounced(ctx, s.o.Node, time.Now().Add(-forgetAfter))
 		}
+		loop.Fail(err)
+		loop.End()
 		if err != nil && ctx.Err() == nil {
 			s.o.Logger.Warn("cannot review the announcements of pins", "error", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -45,8 +46,11 @@ func (s *Service) serveSelfChecks(ctx context.Context) {
 	if s.o.NoSelfChecks {
 		return
 	}
-	for wait := firstCheck; syncs.Sleep(ctx, wait); {
+	ctx, loop := loops.Start(ctx, "check that strangers can fetch", loops.Long)
+	defer loop.Stop()
+	for wait := firstCheck; loop.Sleep(ctx, wait, nil); {
 		result, err := s.checkSample(ctx)
+		loop.Fail(err)
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:

@@ -71,6 +71,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
 		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
 		{"PublishPins", testPublishPins},
+		{"LoopsShowSignsOfLife", testLoopsShowSignsOfLife},
 	})
 }
 

@@ -27,6 +27,7 @@ func TestTypes(t *testing.T) {
 	p := load(t, module+"/cmd/underlay", fixture)
 	t.Run("records", p.checkRecords)
 	t.Run("encodings", p.checkEncodings)
+	t.Run("loops", p.checkLoops)
 	t.Run("templates", p.checkTemplates)
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/gateway"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer"
@@ -36,6 +37,8 @@ type Meter struct {
 	Consensus consensus.Observers  // record consensus timings
 	// History keeps some metrics for an hour, for the console. Its Serve must run.
 	History *metrics.History
+	// Loops is for the background work of the peer; see loops.WithSet.
+	Loops loops.Set
 
 	requests *metrics.Requests
 	writes   *prometheus.CounterVec
@@ -71,6 +74,7 @@ func New(version string) *Meter {
 			to.gauge("underlay_time_seconds", float64(time.Now().UnixMilli())/1000,
 				"This peer's clock, in seconds since 1970.")
 		}))
+	unsampled.MustRegister(collector(func(to sink) { to.loops(m.Loops.States()) }))
 	m.requests.Expect(apiREST, "/backup", http.MethodGet) // shows 0 before the first backup
 	return m
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -90,7 +91,7 @@ func newUpdater(l *Lists) *updater {
 
 func (u *updater) task() leadertask.Task {
 	return leadertask.Task{Name: "update published lists", Every: checkInterval, Paced: true,
-		Spaces: []string{space.List}, Do: u.updateAll}
+		Spaces: []string{space.List}, Limit: loops.Long, Do: u.updateAll}
 }
 
 func (u *updater) updateAll(ctx context.Context) (more bool, err error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // A note tells the leader that a bucket has changed. Its key ends with the bucket's name.
@@ -44,22 +45,22 @@ func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.N
 
 // LeaderTasks returns the leader's background work for buckets.
 func (s *Store) LeaderTasks() []leadertask.Task {
-	rewriting := s.onNotes("change the kind of buckets", kindNotes, (*Bucket).rewriteSome)
+	rewriting := s.onNotes("change the kind of buckets", loops.Long, kindNotes, (*Bucket).rewriteSome)
 	rewriting.Every, rewriting.Paced = quietPeriod/10, true
 	return []leadertask.Task{
 		rewriting,
-		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),
-		s.onNotes("expire objects", ruleNotes, (*Bucket).expire),
-		{Name: "tidy buckets", First: time.Minute, Every: time.Hour, Do: s.cleanUp},
+		s.onNotes("publish buckets", loops.Long, siteNotes, (*Bucket).republish),
+		s.onNotes("expire objects", loops.Long, ruleNotes, (*Bucket).expire),
+		{Name: "tidy buckets", Limit: loops.Long, First: time.Minute, Every: time.Hour, Do: s.cleanUp},
 	}
 }
 
 // onNotes returns the leader task that calls work for each due note whose key has the prefix kind,
 // and then deletes the note.
-func (s *Store) onNotes(name, kind string,
+func (s *Store) onNotes(name loops.Name, limit loops.Limit, kind string,
 	work func(*Bucket, context.Context) error) leadertask.Task {
 	w := &noteWorker{s: s, kind: kind, work: work}
-	return leadertask.Task{Name: name, Every: quietPeriod / 2,
+	return leadertask.Task{Name: name, Limit: limit, Every: quietPeriod / 2,
 		Spaces: []string{space.Bucket}, Do: w.round}
 }
 
@@ -145,6 +146,7 @@ func (s *Store) cleanUp(ctx context.Context) (more bool, err error) {
 		name, _, _ := strings.Cut(id, "~")
 		b := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
 		failure = cmp.Or(failure, b.cleanUp(ctx))
+		loops.Of(ctx).Advance()
 		from = b.keyPrefix(endOfPrefix)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/ipld/go-ipld-prime/traversal"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/pbscan"
 )
 
@@ -87,7 +88,8 @@ func canonicalLinks(data []byte) ([]cid.Cid, bool) {
 // recurse, so no DAG is too deep for it.
 func Walk(ctx context.Context, root cid.Cid, wanted func(cid.Cid) bool,
 	visit func(cid.Cid) ([]cid.Cid, error)) error {
-	for next := []cid.Cid{root}; len(next) > 0 && ctx.Err() == nil; {
+	loop := loops.Of(ctx)
+	for next := []cid.Cid{root}; len(next) > 0 && ctx.Err() == nil; loop.Advance() {
 		c := next[len(next)-1]
 		next = next[:len(next)-1]
 		if !wanted(c) {

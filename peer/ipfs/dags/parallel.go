@@ -9,6 +9,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -36,7 +37,9 @@ func (v *Visits) WalkParallel(ctx context.Context, roots []*ipld.Link, admit Adm
 	w := parallelWalk{admit: admit, tasks: make(chan Visit), results: make(chan visitResult, 32)}
 	defer func() { cancel(); close(w.tasks); w.workers.Wait() }()
 	w.push(roots)
+	loop := loops.Of(ctx)
 	for err == nil && ctx.Err() == nil && (len(w.next) > 0 || w.running > 0) {
+		loop.Advance()
 		if len(w.next) == 0 {
 			err = w.awaitOne(ctx)
 			continue

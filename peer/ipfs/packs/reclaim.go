@@ -13,6 +13,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // Delete removes a block if it exists. Reclaim frees its space later. A damaged block stays marked,
@@ -130,6 +131,7 @@ func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]packEntry
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		loops.Of(ctx).Advance()
 		n := stepOf(blocks)
 		if err := takeOut(blocks[:n]); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -128,7 +129,9 @@ func (s *Store) eachEntry(ctx context.Context, f func(multihash.Multihash, locat
 		return err
 	}
 	defer release()
+	loop := loops.Of(ctx)
 	return eachLocation(x.db, func(hash multihash.Multihash, at location) error {
+		loop.Advance()
 		if err := ctx.Err(); err != nil {
 			return err
 		}

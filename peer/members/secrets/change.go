@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -72,13 +73,14 @@ func (s *Secrets) table() records.Table[sealedRing] {
 func (s *Secrets) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		return records.Follow(ctx, s.state, space.Secret, s.o.Logger, func(ctx context.Context) error {
-			if err := s.follow(); err != nil {
-				return err
-			}
-			_ = s.members.Announce(ctx) // Membership repeats the announcement
-			return nil
-		})
+		return records.Follow(ctx, s.state, space.Secret, s.o.Logger, "follow the cluster's secret",
+			loops.Quick, func(ctx context.Context) error {
+				if err := s.follow(); err != nil {
+					return err
+				}
+				_ = s.members.Announce(ctx) // Membership repeats the announcement
+				return nil
+			})
 	})
 	g.Go(func() error { return s.offer(ctx) })
 	return g.Wait()
@@ -118,7 +120,9 @@ func (s *Secrets) follow() error {
 func (s *Secrets) offer(ctx context.Context) error {
 	fails := logging.Throttle{Logger: s.o.Logger, FailureMessage: "the cluster has not adopted the new " +
 		"cluster.secret of this peer yet; retrying", RecoveryMessage: "the cluster has the new secret"}
-	for syncs.Tick(ctx, offerPause) {
+	ctx, loop := loops.Start(ctx, "offer a new secret", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, offerPause) {
 		if now := s.active.Load(); now.Offered {
 			audited := consensus.WithAction(ctx, &consensus.Action{
 				What: "adopt a changed cluster.secret from the settings of a peer"})
@@ -128,6 +132,7 @@ func (s *Secrets) offer(ctx context.Context) error {
 			}
 			if ctx.Err() == nil {
 				fails.Record(err)
+				loop.Fail(err)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -68,10 +68,11 @@ func (m *Mover) reset() {
 func (m *Mover) LeaderTask(leads func() bool) leadertask.Task {
 	return leadertask.Task{Name: "change the holders of pins", Every: reactInterval, Paced: true,
 		Spaces: []string{space.Member, space.Policy}, MaxIdle: maxStepPause, Begin: m.reset,
+		Limit: loops.Long,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {
 				pause, err := m.Step(ctx)
-				if err != nil || pause >= maxStepPause || !syncs.Sleep(ctx, pause) {
+				if err != nil || pause >= maxStepPause || !loops.Of(ctx).Sleep(ctx, pause, nil) {
 					return false, err
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -72,18 +73,19 @@ func (r *Reconciler) probeSoon(c cid.Cid) {
 
 // serveProbes probes the unavailable pins in rounds until ctx ends. It sleeps while there are none.
 func (r *Reconciler) serveProbes(ctx context.Context) {
-	for ctx.Err() == nil {
+	ctx, loop := loops.Start(ctx, "probe unavailable pins", loops.Quick)
+	defer loop.Stop()
+	for loop.Begin(); ctx.Err() == nil; {
 		r.mu.Lock()
 		round := slices.Collect(r.pending.unavailable.cids)
 		r.mu.Unlock()
 		if len(round) > 0 {
 			r.probeRound(ctx, round)
+			loop.End()
+			loop.Begin()
 			continue
 		}
-		select {
-		case <-r.prober.missed:
-		case <-ctx.Done():
-		}
+		loop.Await(ctx, nil, r.prober.missed)
 	}
 }
 
@@ -107,6 +109,7 @@ func (r *Reconciler) probeRound(ctx context.Context, round []cid.Cid) {
 			return
 		}
 		r.probe(ctx, batch)
+		loops.Of(ctx).Advance()
 	}
 }
 

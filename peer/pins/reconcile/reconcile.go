@@ -21,6 +21,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -205,7 +206,9 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 }
 
 func (r *Reconciler) follow(ctx context.Context) error {
-	for {
+	ctx, loop := loops.Start(ctx, "follow the pinset", loops.Quick)
+	defer loop.Stop()
+	for ; ; loop.End() {
 		if err := r.queue.awaitCapacity(ctx, changed, maxFresh); err != nil {
 			return err
 		}
@@ -213,6 +216,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("follow the pinset: %w", err)
 		}
+		loop.Begin()
 		if changes.All {
 			r.Rescan()
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -35,6 +36,9 @@ const (
 // scanOnRequest compares the pinset with the local pins, at the start and whenever any pin may have
 // changed. Individual changes are followed meanwhile.
 func (r *Reconciler) scanOnRequest(ctx context.Context, first func(context.Context) error) error {
+	ctx, loop := loops.Start(ctx, "compare the local pins with the pinset", loops.Long)
+	defer loop.Stop()
+	loop.Begin()
 	// Requests count from the second scan on, because the first one may not compare all pins.
 	for scan, requested := first, uint64(0); ; scan, requested = r.scan, r.scansRequested.Load() {
 		r.scanning.Store(true)
@@ -44,9 +48,7 @@ func (r *Reconciler) scanOnRequest(ctx context.Context, first func(context.Conte
 		r.scanning.Store(false)
 		r.scansDone.Store(requested + 1)
 		r.check.scanned()
-		select {
-		case <-r.rescan:
-		case <-ctx.Done():
+		if !loop.Await(ctx, nil, r.rescan) {
 			return nil
 		}
 	}
@@ -120,6 +122,9 @@ func (r *Reconciler) differs(ctx context.Context, pin clusterapi.Pin) (bool, err
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {
+	loop := loops.Of(ctx)
+	loop.Suspend() // the queued pins may take days
+	defer loop.Resume()
 	if err := r.queue.awaitCapacity(ctx, scanned, maxScanned); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -141,6 +142,8 @@ func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 func (r *Reconciler) serveSurplus(ctx context.Context) error {
 	var workers errgroup.Group
 	workers.SetLimit(surplusWorkers)
+	ctx, loop := loops.Start(ctx, "give up surplus copies", loops.Quick)
+	defer loop.Stop()
 	for {
 		next, err := r.surplus.queue.take(ctx)
 		if err != nil {
@@ -148,7 +151,10 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 		}
 		c := next.cid
 		workers.Go(func() error {
+			loop.Begin() // the workers share their rounds, so the loop hangs once all of them do
+			defer loop.End()
 			if err := r.dropIfConfirmed(ctx, c); err != nil && ctx.Err() == nil {
+				loop.Fail(err)
 				r.log.Warn("cannot remove a surplus copy; retrying", "cid", c, "error", err)
 			}
 			r.surplus.postpone(c)

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // DenylistPurges queues the purges for changes of this peer's denylists. Each peer reads its lists
@@ -66,7 +66,9 @@ func (p *DenylistPurges) Serve(ctx context.Context) error {
 	failing := logging.Throttle{Logger: p.Logger,
 		FailureMessage:  "cannot queue the purge for a changed denylist; retrying",
 		RecoveryMessage: "the purge for a changed denylist is queued"}
-	for syncs.Tick(ctx, time.Second) {
+	ctx, loop := loops.Start(ctx, "queue purges for denylists", loops.Quick)
+	defer loop.Stop()
+	for loop.Tick(ctx, time.Second) {
 		p.mu.Lock()
 		tags := p.tags
 		p.tags = nil
@@ -81,6 +83,7 @@ func (p *DenylistPurges) Serve(ctx context.Context) error {
 			p.Changed(tags)
 		}
 		failing.Record(err)
+		loop.Fail(err)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // Options configure a Purger. State and Logger are required.
@@ -67,8 +68,8 @@ func (p *Purger) LeaderTasks() (all []leadertask.Task) {
 	for name := range p.targets {
 		do := func(ctx context.Context) (bool, error) { return p.purge(ctx, name) }
 		all = append(all, // a slow CDN must not lengthen the pause before the next takedown
-			leadertask.Task{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true,
-				Spaces: []string{space.Deny, space.Purge}, Do: do})
+			leadertask.Task{Name: "purge " + loops.Name(name), Every: 100 * time.Millisecond,
+				Paced: true, Spaces: []string{space.Deny, space.Purge}, Do: do})
 	}
 	return all
 }

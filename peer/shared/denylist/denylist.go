@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/shared/cdn"
 )
 
@@ -51,7 +52,8 @@ func Open(o Options) (*Denylist, error) {
 
 // Serve enforces rule changes made through other peers. It returns nil when ctx ends.
 func (d *Denylist) Serve(ctx context.Context) error {
-	return records.Follow(ctx, d.o.State, space.Deny, d.o.Logger, d.Enforce)
+	return records.Follow(ctx, d.o.State, space.Deny, d.o.Logger, "follow the denials", loops.Quick,
+		d.Enforce)
 }
 
 // Enforce puts the rules that this peer has applied into force, without waiting for Serve.

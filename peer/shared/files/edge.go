@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ipfs/go-datastore"
+
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -36,11 +38,16 @@ func (f *Files) loadReleased(ctx context.Context) error {
 //
 // While an edge still has a vote, changes count on its disk, so it holds the trees.
 func (f *Files) serveAsEdge(ctx context.Context) error {
-	for {
+	ctx, loop := loops.Start(ctx, "give up the files on an edge", loops.Long)
+	defer loop.Stop()
+	for loop.Begin(); ; {
 		if err := f.edgeStep(ctx); err != nil && ctx.Err() == nil {
+			if !errors.Is(err, errUnconfirmed) { // an edge may wait for the others for any time
+				loop.Fail(err)
+			}
 			f.opts.Logger.Debug("cannot give up the cluster's files yet; retrying", "error", err)
 		}
-		if !f.pause(ctx, edgeInterval) {
+		if !loop.Sleep(ctx, edgeInterval, f.wake) {
 			return nil
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -45,22 +46,25 @@ func (f *Files) Serve(ctx context.Context) error {
 	defer filling.Wait()
 	defer cancel()
 	filling.Go(func() { f.serveGaps(ctx) })
-	return records.Follow(ctx, f.opts.Consensus, space.Files, f.opts.Logger, f.fetchAll)
+	return records.Follow(ctx, f.opts.Consensus, space.Files, f.opts.Logger, "fetch the files",
+		loops.Long, f.fetchAll)
 }
 
-// fetchAll returns when this peer has the trees that it has applied.
+// fetchAll returns when this peer has the trees that it has applied. A caller that waits for
+// this peer to catch up ends its pauses.
 func (f *Files) fetchAll(ctx context.Context) error {
-	for {
+	for loop := loops.Of(ctx); ; {
 		err := f.followAll(ctx)
+		loop.Fail(err)
 		if err == nil {
-			f.pause(ctx, followPause)
+			loop.Sleep(ctx, followPause, f.wake)
 			return nil
 		}
 		// A full peer already raises an alert.
 		if ctx.Err() == nil && !errors.Is(err, errInconclusive) && !errors.Is(err, syscall.ENOSPC) {
 			f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
 		}
-		if !f.pause(ctx, retryPause) {
+		if !loop.Sleep(ctx, retryPause, f.wake) {
 			return nil
 		}
 	}
@@ -68,21 +72,6 @@ func (f *Files) fetchAll(ctx context.Context) error {
 
 func (f *Files) followAll(ctx context.Context) error {
 	return f.eachSystem(func(s *fileSystem, now tree) error { return s.follow(ctx, now) })
-}
-
-// pause waits for d, or less if a caller waits for this peer to catch up. It returns false when ctx
-// ends.
-func (f *Files) pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-f.wake:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // follow fetches the tree that this peer has applied.

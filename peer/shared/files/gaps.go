@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
@@ -35,6 +36,9 @@ const (
 // serveGaps fills the gaps of all trees, until ctx ends.
 func (f *Files) serveGaps(ctx context.Context) {
 	ctx = blocks.WithoutWaiting(exchange.Bulk(ctx))
+	ctx, loop := loops.Start(ctx, "fill the gaps of the files", loops.Long)
+	defer loop.Stop()
+	loop.Begin()
 	walked := time.Now()
 	for polls := 0; ; polls++ {
 		began := time.Now()
@@ -47,6 +51,7 @@ func (f *Files) serveGaps(ctx context.Context) {
 				continue
 			}
 			if err := s.fillGaps(ctx); err != nil && ctx.Err() == nil {
+				loop.Fail(err)
 				f.opts.Logger.Debug("cannot fetch the late blocks of the files; retrying", "error", err)
 			}
 		}
@@ -55,7 +60,7 @@ func (f *Files) serveGaps(ctx context.Context) {
 		}
 		// A walk reads the whole tree, so rest longer after a long round.
 		rest := min(4*time.Since(began), walkEvery)
-		if !syncs.Tick(ctx, max(syncs.Backoff(firstPoll, lastPoll, polls), rest)) {
+		if !loop.Tick(ctx, max(syncs.Backoff(firstPoll, lastPoll, polls), rest)) {
 			return
 		}
 	}

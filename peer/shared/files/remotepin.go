@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/leadertask"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -58,6 +59,7 @@ func RemotePinTask(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, e
 			}
 			for name, service := range conf.Pinning.RemoteServices {
 				if err := p.follow(ctx, service); err != nil && ctx.Err() == nil {
+					loops.Of(ctx).Fail(err)
 					p.last[service] = remotePin{failed: time.Now()}
 					logger.Warn("could not pin the files at a remote service; retrying", "service", name,
 						"error", err)
@@ -70,7 +72,11 @@ func RemotePinTask(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, e
 func (p *remotePinner) follow(ctx context.Context, service kuboconfig.RemotePinningService) error {
 	policy := service.Policies.MFS
 	last := p.last[service]
-	if !policy.Enable || time.Since(last.failed) < retryAfter {
+	if !policy.Enable {
+		return nil
+	}
+	if time.Since(last.failed) < retryAfter {
+		loops.Of(ctx).Skip()
 		return nil
 	}
 	interval, err := time.ParseDuration(cmp.Or(policy.RepinInterval, "5m"))

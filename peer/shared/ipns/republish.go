@@ -12,13 +12,14 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // RepublishTask returns the leader task that republishes the cluster's records once per period.
 // Period and lifetime are kubo's settings. Records expire without it.
 func (s *Service) RepublishTask() leadertask.Task {
-	return leadertask.Task{Name: "republish names", Every: s.period,
+	return leadertask.Task{Name: "republish names", Limit: loops.Long, Every: s.period,
 		First: min(s.period, republisher.InitialRebroadcastDelay),
 		Do:    func(ctx context.Context) (bool, error) { return false, s.republish(ctx) }}
 }

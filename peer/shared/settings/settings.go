@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -110,7 +111,8 @@ func (s *Settings) Serve(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	return records.Follow(ctx, s.o.Cluster, space.Setting, s.local.o.Logger, s.Sync)
+	return records.Follow(ctx, s.o.Cluster, space.Setting, s.local.o.Logger, "follow kubo's settings",
+		loops.Quick, s.Sync)
 }
 
 const (
