@@ -59,8 +59,8 @@ func NewWrites(logger *slog.Logger, count func(api string, o fault.Outcome)) *Wr
 	return &Writes{logger: logger, count: count, table: table, lines: make(map[lineKind]*lineLimit)}
 }
 
-// Describe returns the API of a write, from a fixed set, and the path that the log may show. An
-// empty API means that the request is not counted.
+// Describe returns the API of a request, from a fixed set, and its path as the client has sent it,
+// without private parts. An empty API means that the request is not counted.
 type Describe func(*http.Request) (api, path string)
 
 // Watch serves all requests with next, and records the outcomes of the writes among them. It must
@@ -69,16 +69,17 @@ type Describe func(*http.Request) (api, path string)
 func (ws *Writes) Watch(describe Describe, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var api, path string
-		if ws.isWrite(r) {
+		if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
 			api, path = describe(r)
 		}
-		if api == "" {
+		isCommand := strings.HasPrefix(path, access.CommandPath)
+		if api == "" || isCommand && !ws.table.CommandWrites(path) {
 			next.ServeHTTP(w, r)
 			return
 		}
 		ctx, method := r.Context(), r.Method
 		seen := &writeResponse{Recorder: request.Recorder{ResponseWriter: w}, aborted: true,
-			ofKubo: isCommand(r)}
+			ofKubo: isCommand}
 		seen.watch.Part = func(end fault.Result) { ws.record(ctx, api, method, path, end) }
 		defer func() {
 			if end, counts := seen.result(ctx); counts {
@@ -88,20 +89,6 @@ func (ws *Writes) Watch(describe Describe, next http.Handler) http.Handler {
 		next.ServeHTTP(seen, r.WithContext(seen.watch.Attach(ctx)))
 		seen.aborted = false
 	})
-}
-
-func isCommand(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, access.CommandPath) }
-
-// isWrite decides by the method. All of kubo's commands use POST, so their rows decide.
-func (ws *Writes) isWrite(r *http.Request) bool {
-	switch {
-	case r.Method == http.MethodGet, r.Method == http.MethodHead, r.Method == http.MethodOptions:
-		return false
-	case !isCommand(r):
-		return true
-	}
-	row, _ := ws.table.Row(r)
-	return row.Audited || row.Needs&(access.Add|access.Pin) != 0
 }
 
 // record counts a write, and logs it unless it has succeeded.

@@ -19,14 +19,15 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
+func pathOf(r *http.Request) (api, path string) { return "api", r.URL.Path }
+
 // serveWatched sends one request through ws, as net/http would behind a proxy.
 func serveWatched(ctx context.Context, ws *Writes, request string, h http.HandlerFunc) {
 	defer func() { _ = recover() }()
 	method, path, _ := strings.Cut(request, " ")
-	describe := func(r *http.Request) (api, path string) { return "api", r.URL.Path }
 	r := httptest.NewRequestWithContext(ctx, method, path, nil)
 	r.Header.Set("Via", "1.1 proxy")
-	ws.Watch(describe, ExposeLateErrors(ws.logger, h)).ServeHTTP(httptest.NewRecorder(), r)
+	ws.Watch(pathOf, ExposeLateErrors(ws.logger, h)).ServeHTTP(httptest.NewRecorder(), r)
 }
 
 func respond(status int, body string) http.HandlerFunc {
@@ -130,7 +131,7 @@ func TestFailedWritesAreLoggedAtABoundedRate(t *testing.T) {
 
 func TestReadsPayNothingForTheWatch(t *testing.T) {
 	ws := NewWrites(slog.New(slog.DiscardHandler), nil)
-	h := ws.Watch(nil, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	h := ws.Watch(pathOf, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	for _, r := range []*http.Request{httptest.NewRequest(http.MethodGet, "/bucket/key", nil),
 		httptest.NewRequest(http.MethodPost, "/api/v0/cat?arg=a", nil)} {
 		if n := testing.AllocsPerRun(10, func() { h.ServeHTTP(nil, r) }); n > 0 {

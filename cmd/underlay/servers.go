@@ -71,12 +71,7 @@ func (d *daemon) membersServer() *httpserver.Server {
 	members = d.uploads.Admit(members, forwardedCost, accounts.Private)
 	stalls := httpserver.StallOptions{Timeout: stallTimeout(d.conf.API),
 		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
-	members = d.writes.Watch(func(r *http.Request) (api, path string) {
-		if !isForwarded(r) {
-			return "", ""
-		}
-		return meter.PrivateWrite(r)
-	}, d.guard.WrapMembers(members))
+	members = d.writes.Watch(meter.ForwardedWrite, d.guard.WrapMembers(members))
 	return proxy.NewServer(calls, nil, d.instrument("members", false, members),
 		d.conf.ShutdownTimeout/4, stalls, d.logger)
 }

@@ -108,7 +108,7 @@ func defaultRow() Row { return Row{Needs: Admin} }
 // route must not require fewer scopes. Handlers redirect them.
 func (t *Table) Row(r *http.Request) (row Row, known bool) {
 	p := r.URL.Path
-	if clean := path.Clean(p); !path.IsAbs(p) || clean != p && clean+"/" != p {
+	if clean := path.Clean("/" + p); clean != p && clean+"/" != p {
 		return defaultRow(), false
 	}
 	if command, ok := strings.CutPrefix(p, CommandPath); ok {
@@ -201,6 +201,13 @@ func (t *Table) Name(method, path string) string {
 	_, pattern := t.known.Handler(&http.Request{Method: method, URL: &url.URL{Path: path}})
 	_, route, _ := strings.Cut(pattern, " ")
 	return route
+}
+
+// CommandWrites reports whether the command of kubo at a path changes the cluster's state or adds
+// content. The method does not show that, because all commands use POST.
+func (t *Table) CommandWrites(path string) bool {
+	row := t.commands[t.Name(http.MethodPost, path)]
+	return row.Audited || row.Needs&(Add|Pin) != 0
 }
 
 // command finds the longest matching command, as kubo does. The rest of the path is an argument.

@@ -57,6 +57,9 @@ const filesPath = "/files/"
 // leader.
 const tenantPath = "/tenant"
 
+// ClientPath returns the path that the client of a forwarded command has sent.
+func ClientPath(r *http.Request) string { return strings.TrimPrefix(r.URL.Path, tenantPath) }
+
 // filesAPI runs kubo's commands for files, each on a copy of the node with the root for that
 // command.
 type filesAPI struct {

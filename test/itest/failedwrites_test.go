@@ -58,6 +58,7 @@ func TestFailedWritesLeaveATrace(t *testing.T) {
 
 	r.check(t, "a healthy cluster", r.successes())
 	r.check(t, "mistakes of clients", r.mistakes())
+	r.check(t, "mistakes of tenants", r.mistakesOfTenants(t))
 	others := c.Others(r.leader)
 	c.awaitSizes(t, map[*Peer]int{others[0]: 1, others[1]: 1})
 	r.check(t, "too few copies", r.withTooFewCopies())
@@ -108,9 +109,30 @@ func (r writeRig) mistakes() []tracedWrite {
 		{"line", "rest refused", `200 {"line":1`, "", r.post(r.leader.REST+"/pins", "{}\n")},
 		{"request", "psa refused", "400 ", "", r.post(r.leader.API+"/psa/pins", "{}")},
 		{"object", "s3 refused", "NoSuchBucket", "", r.putObject("absent")},
+		{"key like a command", "s3 refused", "403 ", "", r.post(r.leader.S3+"/api/v0/cat?uploads", "")},
 		{"one of many objects", "s3 refused", "1 errors", "", r.deleteVersion("nonsense")},
 		{"console", "console refused", "507 ", "/ui/add over quota",
 			r.upload(r.leader.API+"/ui/add", limited...)},
+	}
+}
+
+// mistakesOfTenants makes the accounts tenants, whose commands reach the leader under another path.
+func (r writeRig) mistakesOfTenants(t *testing.T) []tracedWrite {
+	reload(t, r.follower, "access.tenants",
+		func(s map[string]any) { set(s, "access", "tenants", true) })
+	for _, p := range r.Peers {
+		Eventually(t, time.Minute, func() error {
+			if status, err := p.Try(http.MethodGet, p.API+"/overview", r.limited); status != 403 {
+				return fmt.Errorf("the overview for a tenant: status %d, %v", status, err)
+			}
+			return nil
+		})
+	}
+	files, limited := r.follower.API+"/api/v0/files/", []string{"Authorization", "Bearer " + r.limited}
+	return []tracedWrite{
+		{"kubo's 500", "rpc refused", "500 ", "/api/v0/files/mv exist",
+			r.upload(files+"mv?arg=/absent&arg=/b", limited...)},
+		{"quota", "rpc refused", "507 ", "", r.upload(files+"write?create=true&arg=/a", limited...)},
 	}
 }
 

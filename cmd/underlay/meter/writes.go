@@ -10,6 +10,8 @@ import (
 	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/proxy/rpc"
 )
 
 // newWrites returns the counter of writes. All its series start at 0, because Prometheus would not
@@ -40,6 +42,15 @@ func PrivateWrite(r *http.Request) (api, path string) {
 		return apiConsole, r.URL.Path
 	}
 	return privateAPI(r.URL.Path), r.URL.Path
+}
+
+// ForwardedWrite is the proxy.Describe of the listener for members, whose own calls do not count.
+func ForwardedWrite(r *http.Request) (api, path string) {
+	if member.NamedPeer(r) == "" {
+		return "", ""
+	}
+	path = rpc.ClientPath(r)
+	return privateAPI(path), path
 }
 
 // PinningWrite is the proxy.Describe of the pinning service's own listener.
