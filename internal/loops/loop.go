@@ -37,6 +37,9 @@ const (
 	failingFor   = 10 * time.Minute
 )
 
+// maxBackoffFactor is how many times longer than the last one the pause before a retry may be.
+const maxBackoffFactor = 4
+
 // Loop is one running loop. It is safe for concurrent use, but only one goroutine at a time may
 // sleep with it. A nil Loop waits like any other, and records nothing.
 type Loop struct {
@@ -52,7 +55,8 @@ type Loop struct {
 	skipped      bool      // in this round
 	streak       int       // failed rounds in a row
 	firstFailure time.Time // of the streak
-	failing      bool
+	lastFailure  time.Time
+	failingUntil time.Time // zero unless the loop keeps failing
 }
 
 type loopKey struct{}
@@ -145,7 +149,7 @@ func (l *Loop) End() {
 		}
 		now := time.Now()
 		if !l.failed {
-			l.streak, l.failing = 0, false
+			l.streak, l.failingUntil = 0, time.Time{}
 			l.work.lastSuccess.Store(now.UnixNano())
 			return
 		}
@@ -153,7 +157,11 @@ func (l *Loop) End() {
 		if l.streak++; l.streak == 1 {
 			l.firstFailure = now
 		}
-		l.failing = l.streak >= failingAfter && now.Sub(l.firstFailure) >= failingFor
+		if l.streak >= failingAfter && now.Sub(l.firstFailure) >= failingFor {
+			// Work that is no longer needed never succeeds, so the state ends once a retry is overdue.
+			l.failingUntil = now.Add(failingFor + maxBackoffFactor*now.Sub(l.lastFailure))
+		}
+		l.lastFailure = now
 	})
 }
 
@@ -184,5 +192,6 @@ func (l *Loop) update(change func()) {
 func (l *Loop) check() (hangs, fails bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.inRound && l.suspended == 0 && time.Since(l.progress) > time.Duration(l.limit), l.failing
+	hangs = l.inRound && l.suspended == 0 && time.Since(l.progress) > time.Duration(l.limit)
+	return hangs, time.Now().Before(l.failingUntil)
 }

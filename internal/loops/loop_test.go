@@ -56,6 +56,11 @@ func TestOnlyHungAndFailingLoopsAreStuck(t *testing.T) {
 				l.Fail(errRound)
 			}
 		}, false, false, true},
+		"failed work that is no longer needed": {func(ctx context.Context, l *Loop, n int) {
+			if l.Fail(errRound); n == 100 {
+				l.Await(ctx, nil, nil)
+			}
+		}, false, false, false},
 		"two failures of rare work": {func(ctx context.Context, l *Loop, _ int) {
 			l.Fail(errRound)
 			l.Sleep(ctx, day*2/3, nil)

@@ -2,6 +2,7 @@ package ipfs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -187,7 +188,11 @@ func (m *packMaintainer) every(ctx context.Context, t maintenanceTask) {
 		if ctx.Err() != nil {
 			return
 		}
-		loop.Fail(err)
+		if err != nil && errors.Is(err, m.pins.mayCollect()) { // the check after a start may take hours
+			loop.Skip()
+		} else {
+			loop.Fail(err)
+		}
 		if err != nil && err.Error() != last {
 			m.log.Warn("block store maintenance failed; retrying", "error", err)
 		}

@@ -142,8 +142,11 @@ func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 func (r *Reconciler) serveSurplus(ctx context.Context) error {
 	var workers errgroup.Group
 	workers.SetLimit(surplusWorkers)
-	ctx, loop := loops.Start(ctx, "give up surplus copies", loops.Quick)
-	defer loop.Stop()
+	start := func() (context.Context, *loops.Loop) {
+		return loops.Start(ctx, "give up surplus copies", loops.Quick)
+	}
+	_, results := start() // outlives the workers, so that their failures add up
+	defer results.Stop()
 	for {
 		next, err := r.surplus.queue.take(ctx)
 		if err != nil {
@@ -151,10 +154,14 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 		}
 		c := next.cid
 		workers.Go(func() error {
-			loop.Begin() // the workers share their rounds, so the loop hangs once all of them do
-			defer loop.End()
-			if err := r.dropIfConfirmed(ctx, c); err != nil && ctx.Err() == nil {
-				loop.Fail(err)
+			ctx, own := start() // shows if this worker hangs
+			defer own.Stop()
+			own.Begin()
+			err := r.dropIfConfirmed(ctx, c)
+			results.Begin()
+			results.Fail(err)
+			results.End()
+			if err != nil && ctx.Err() == nil {
 				r.log.Warn("cannot remove a surplus copy; retrying", "cid", c, "error", err)
 			}
 			r.surplus.postpone(c)

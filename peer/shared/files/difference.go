@@ -8,6 +8,8 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/loops"
 )
 
 const (
@@ -111,9 +113,11 @@ func (d *dagDiff) load(ctx context.Context) ([]cid.Cid, error) {
 	errs := make([]error, len(d.nextAdded))
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(walkWorkers)
+	loop := loops.Of(ctx)
 	for i, c := range d.nextAdded {
 		g.Go(func() error {
 			links[i], errs[i] = d.new(gctx, c)
+			loop.Advance()
 			if ipld.IsNotFound(errs[i]) || errors.Is(errs[i], errInconclusive) {
 				return nil
 			}
