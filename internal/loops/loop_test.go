@@ -10,13 +10,16 @@ import (
 
 var errRound = errors.New("not now")
 
-// Each loop runs for a day of virtual time. Its rounds begin every minute.
-func TestOnlyHungAndFailingLoopsAreStuck(t *testing.T) {
-	const day = 24 * time.Hour
-	for name, c := range map[string]struct {
-		round                  func(ctx context.Context, l *Loop, number int)
-		hangs, fails, succeeds bool
-	}{
+const day = 24 * time.Hour
+
+// loopCase is the work of a loop, and its state after a day.
+type loopCase struct {
+	round                  func(ctx context.Context, l *Loop, number int)
+	hangs, fails, succeeds bool
+}
+
+func TestOnlyARoundWithoutProgressHangs(t *testing.T) {
+	runForADay(t, map[string]loopCase{
 		"quick rounds": {func(context.Context, *Loop, int) {}, false, false, true},
 		"a hung round": {func(ctx context.Context, _ *Loop, n int) {
 			if n == 3 {
@@ -39,6 +42,11 @@ func TestOnlyHungAndFailingLoopsAreStuck(t *testing.T) {
 			l.Resume()
 			<-ctx.Done()
 		}, true, false, false},
+	})
+}
+
+func TestOnlyLastingFailuresCount(t *testing.T) {
+	runForADay(t, map[string]loopCase{
 		"failures": {func(_ context.Context, l *Loop, _ int) { l.Fail(errRound); l.Fail(nil) },
 			false, true, false},
 		"failures with a backoff": {func(_ context.Context, l *Loop, n int) {
@@ -66,7 +74,12 @@ func TestOnlyHungAndFailingLoopsAreStuck(t *testing.T) {
 			l.Sleep(ctx, day*2/3, nil)
 			l.Skip()
 		}, false, false, false},
-	} {
+	})
+}
+
+// runForADay runs each loop in virtual time. Its rounds begin every minute.
+func runForADay(t *testing.T, cases map[string]loopCase) {
+	for name, c := range cases {
 		synctest.Test(t, func(t *testing.T) {
 			var set Set
 			ctx, cancel := context.WithCancel(WithSet(t.Context(), &set))
