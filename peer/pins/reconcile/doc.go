@@ -9,5 +9,6 @@
 // waits in a lane for a *search* of the wider network. No other work waits for searches.
 //
 // Start reading at reconcile.go. unavailable.go, lane.go and probe.go handle unavailable pins.
-// retry.go ends their waits early. tracker.go shows the same data as the pin tracker of IPFS Cluster.
+// retry.go ends their waits early. tracker.go shows the same data as the pin tracker of IPFS
+// Cluster.
 package reconcile
