@@ -154,6 +154,9 @@ func (r *renewer) handleRefusal(drafts []*draft, err error) error {
 		r.noSpace = noRoomError(err)
 	case http.StatusBadRequest: // the claims of other owners have enlarged the commit
 	default:
+		for _, d := range drafts { // so that their predecessors do not count as dropped
+			r.wait(d)
+		}
 		return transientError{err}
 	}
 	for _, d := range drafts {

@@ -146,12 +146,14 @@ func (c content) localPin() clusterapi.Pin {
 
 func (c *claimChange) addRenewal(of *mirror, r *renewal, added []content, pushesOut bool) {
 	goes := make(map[cid.Cid]bool)
+	var predecessors []clusterapi.Cid
 	for _, old := range r.Old {
 		goes[old.Cid] = true
+		predecessors = append(predecessors, clusterapi.NewCid(old.Cid))
 	}
 	for i, a := range added { // in the order of r.added
 		c.taken = append(c.taken, pins.MeasuredPin{Pin: (&claim{content: a}).pin(of), Bytes: a.Size,
-			Holders: r.Holders, Reduces: goes[a.Cid], Succeeds: len(r.Old) > 0,
+			Holders: r.Holders, Reduces: goes[a.Cid], Predecessors: predecessors,
 			Unchanged: i < len(r.Stored)})
 		goes[a.Cid] = false
 	}

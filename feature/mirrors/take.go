@@ -70,13 +70,11 @@ func (m *Mirrors) serveTake(ctx context.Context, b *batch) (batchResult, error) 
 	result.fitInto(b)
 	replaced := b.Replace[:result.Replaced]
 	change := claimChange{released: replaced, pushedOut: replaced}
-	replacesList := slices.ContainsFunc(replaced, func(c content) bool { return c.List })
 	for i, p := range b.Pieces {
 		if got := result.Pieces[i]; got.Outcome == fetched {
 			c := claim{content: p.content}
 			c.Size = got.Size
-			change.taken = append(change.taken, pins.MeasuredPin{Pin: c.pin(r), Bytes: c.Size,
-				Succeeds: c.List && replacesList})
+			change.taken = append(change.taken, pins.MeasuredPin{Pin: c.pin(r), Bytes: c.Size})
 		}
 	}
 	return result, m.commit(ctx, r, change)

@@ -3,7 +3,9 @@ package pins
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // MeasuredPin is a pin with the size of its blocks.
@@ -21,10 +24,10 @@ type MeasuredPin struct {
 	Holders []peer.ID
 	// Reduces lets a direct pin replace the owner's recursive claim.
 	Reduces bool
-	// Succeeds marks a successor: the commit reduces or releases claims on content that this pin
-	// takes over.
-	Succeeds bool
-	// Unchanged marks a successor whose blocks all lie within those claims. It needs no trial as long
+	// Predecessors have the claims that the commit reduces or releases, and whose content this pin
+	// takes over. They make it a successor.
+	Predecessors []clusterapi.Cid
+	// Unchanged marks a successor whose blocks all lie within its predecessors. It needs no trial as long
 	// as it keeps their Holders.
 	Unchanged bool
 }
@@ -52,7 +55,7 @@ func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []Measure
 		pins[i] = s.Pin
 	}
 	var w Write
-	if slices.ContainsFunc(stored, func(s MeasuredPin) bool { return s.Succeeds }) {
+	if slices.ContainsFunc(stored, func(s MeasuredPin) bool { return len(s.Predecessors) > 0 }) {
 		ctx, w = p.BeginWrite(ctx, WriteOptions{Spill: true, Owner: owner})
 		defer w.End()
 	}
@@ -125,10 +128,47 @@ func (a *Allocator) claimStored(ctx context.Context, w Write, owner string,
 	placing.anyHolders = s.MaxDepth == 0 && e.Pin.Defined() && e.Pin.MaxDepth != 0
 	placing.inheritsHolders = !e.Pin.Defined() && len(s.Holders) > 0
 	e, err = a.Claim(ctx, placing, e, consensus.OwnerOf(ctx).ClaimOf(owner), s.Pin)
-	if err != nil || !s.Succeeds || placing.anyHolders || s.Unchanged && s.keepsHolders(e) {
+	if err != nil || len(s.Predecessors) == 0 || placing.anyHolders ||
+		s.Unchanged && s.keepsHolders(e) {
 		return e, err
 	}
-	return a.replicateSuccessor(ctx, w, e, owner)
+	e, err = a.replicateSuccessor(ctx, w, e, owner)
+	if err != nil || s.Unchanged {
+		return e, err
+	}
+	return e, a.checkFurtherHolders(ctx, w.gathered[e.Cid], e, s)
+}
+
+// checkFurtherHolders looks at the holders beyond those that an acknowledgement needs. It refuses a
+// successor that one of them has no space for, if that one has a predecessor and no substitute. The
+// holder would lose its copy of the unchanged content, which the caller can claim separately.
+func (a *Allocator) checkFurtherHolders(ctx context.Context, g *gatheredPin, e pinset.Entry,
+	s MeasuredPin) error {
+	holders, err := a.holdings.Holders(ctx, e.Pin)
+	if err != nil {
+		return err
+	}
+	cluster, err := a.cluster(ctx)
+	if err != nil {
+		return err
+	}
+	_, untried := g.sortHolders(holders, a.self)
+	if err := g.checkNewHolders(cluster, untried, a.self, s.Bytes); err != nil {
+		return err
+	}
+	full := slices.DeleteFunc(slices.Clone(g.full),
+		func(id peer.ID) bool { return !slices.Contains(holders, id) })
+	if !e.Pin.IsPinEverywhere() && len(holders)-len(full) >= len(s.Holders) {
+		return nil
+	}
+	for _, id := range full {
+		// Of many predecessors, a holder probably has some.
+		if len(s.Predecessors) > 1 || !a.holdings.IsMissing(ctx, id, s.Predecessors[0]) {
+			return httperr.With(http.StatusInsufficientStorage, fmt.Errorf(
+				"the earlier version stays, because its holder %s has no room for %s", id, e.Cid))
+		}
+	}
+	return nil
 }
 
 // keepsHolders reports whether an entry is known to list all holders of the pin's predecessors.

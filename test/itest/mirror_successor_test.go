@@ -56,15 +56,14 @@ func TestMirrorRenewalKeepsTwoCopies(t *testing.T) {
 func testMirrorRenewal(t *testing.T, fault holderFault, substitute bool) {
 	t.Parallel()
 	origins := Start(t, "--peers", "1")
-	m := startRenewedMirror(t, origins.Peers[0])
+	m := startRenewedMirror(t, origins.Peers[0], 2)
 	oldRoot, unchanged := m.root, maps.Clone(m.tree)
 	renewer, holder, third := m.roles()
 	m.giveLead(third)
 	if !substitute {
 		m.awaitSizes(t, map[*Peer]int{third: 1})
 	}
-	m.tree["new"] = testkit.Noise(99, 2*roomForFolders)
-	m.publish()
+	m.grow()
 	heal := fault(t, m.Cluster, holder)
 	m.shell().must("--api", third.API, "mirrors", "set", "m", "--source", m.root)
 	renewed := m.awaitRenewal(third, oldRoot)
@@ -90,7 +89,31 @@ func testMirrorRenewal(t *testing.T, fault holderFault, substitute bool) {
 	m.RestartReady(renewer)
 }
 
-// renewedMirror is a mirror of one folder, in a cluster with two copies.
+// Two of three holders would do for an acknowledgement, but the full one keeps the unchanged files.
+func TestMirrorRenewalSparesAThirdHolder(t *testing.T) {
+	t.Parallel()
+	m := startRenewedMirror(t, Start(t, "--peers", "1").Peers[0], -1)
+	full, oldRoot := m.Others(m.Leader())[0], m.root
+	Eventually(t, time.Minute, func() error { return full.PinnedOn(oldRoot, 3) })
+	m.awaitSizes(t, map[*Peer]int{full: roomForFolders})
+	unchanged := slices.Collect(maps.Values(m.tree))
+	m.grow()
+	m.shell().must("mirrors", "set", "m", "--source", m.root)
+	Eventually(t, time.Minute, func() error {
+		var got api.Mirror
+		if err := full.get("/mirrors/m", &got); got.Root != m.root || got.State != api.MirrorComplete {
+			return fmt.Errorf("the mirror is %+v: %v", got, err)
+		}
+		return nil
+	})
+	for _, content := range unchanged {
+		file := m.origin.mustAdd(t, content, "cid-version=1&only-hash=true&pin=false")
+		Eventually(t, time.Minute, func() error { return full.PinnedOn(file, 3) })
+	}
+	limitStorage(t, StorageMax, full)
+}
+
+// renewedMirror is a mirror of one folder.
 type renewedMirror struct {
 	*Cluster
 	origin *Peer
@@ -98,10 +121,11 @@ type renewedMirror struct {
 	root   string
 }
 
-func startRenewedMirror(t *testing.T, origin *Peer) *renewedMirror {
+func startRenewedMirror(t *testing.T, origin *Peer, copies int) *renewedMirror {
 	m := &renewedMirror{origin: origin, tree: make(map[string][]byte)}
 	m.Cluster = Start(t, "--config", settingsFile(t, fmt.Sprintf(
-		"cluster: {replication_min: 2, replication_max: 2}\nfetch.gateways: [%q]\n", origin.Gateway)))
+		"cluster: {replication_min: %d, replication_max: %[1]d}\nfetch.gateways: [%q]\n", copies,
+		origin.Gateway)))
 	for i := range uint64(4) {
 		m.tree[fmt.Sprint("old", i)] = testkit.Noise(i, 300<<10)
 	}
@@ -111,6 +135,12 @@ func startRenewedMirror(t *testing.T, origin *Peer) *renewedMirror {
 	}
 	m.shell().must("mirror", m.root, "--name", "m", "--max", "800MB")
 	return m
+}
+
+// grow adds a file to the source, which is too large for a peer with roomForFolders.
+func (m *renewedMirror) grow() {
+	m.tree["new"] = testkit.Noise(99, 2*roomForFolders)
+	m.publish()
 }
 
 func (m *renewedMirror) publish() {
@@ -145,6 +175,9 @@ func (m *renewedMirror) awaitRenewal(asked *Peer, oldRoot string) (renewed bool)
 		}
 		if renewed = pin.MaxDepth == 0; !renewed && got.Problem == "" {
 			return fmt.Errorf("the mirror is %+v", got)
+		}
+		if !renewed && got.Dropped.Bytes > 0 {
+			m.t.Errorf("the waiting mirror takes its content for dropped: %+v", got)
 		}
 		return nil
 	})

@@ -21,9 +21,9 @@ type Replica struct {
 }
 
 // Replicate makes one of the candidates hold some pins, whose content another member has already.
-// It asks them in order, and goes on to the next when one fails or is slow. A candidate fails at its
-// first failed pin, or after the timeout without a new block. The results leave out the candidates
-// that were not needed.
+// It asks them in order, and goes on to the next when one fails or is slow. A candidate fails at
+// its first failed pin, or after the timeout without a new block. The results leave out the
+// candidates that were not needed.
 //
 // The caller must not hold the lock of any CID.
 func (sp *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pins []clusterapi.Pin,
