@@ -27,8 +27,8 @@ type MeasuredPin struct {
 	// Predecessors have the claims that the commit reduces or releases, and whose content this pin
 	// takes over. They make it a successor.
 	Predecessors []clusterapi.Cid
-	// Unchanged marks a successor whose blocks all lie within its predecessors. It needs no trial as long
-	// as it keeps their Holders.
+	// Unchanged marks a successor whose blocks all lie within its predecessors. It needs no trial as
+	// long as it keeps their Holders.
 	Unchanged bool
 }
 
@@ -139,9 +139,9 @@ func (a *Allocator) claimStored(ctx context.Context, w Write, owner string,
 	return e, a.checkFurtherHolders(ctx, w.gathered[e.Cid], e, s)
 }
 
-// checkFurtherHolders looks at the holders beyond those that an acknowledgement needs. It refuses a
-// successor that one of them has no space for, if that one has a predecessor and no substitute. The
-// holder would lose its copy of the unchanged content, which the caller can claim separately.
+// checkFurtherHolders refuses a successor if a holder of a predecessor has neither space for it nor
+// a substitute, even if the acknowledgement does not need that holder. It would lose its copy of
+// the unchanged content, which the caller can claim separately.
 func (a *Allocator) checkFurtherHolders(ctx context.Context, g *gatheredPin, e pinset.Entry,
 	s MeasuredPin) error {
 	holders, err := a.holdings.Holders(ctx, e.Pin)
