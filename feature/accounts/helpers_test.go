@@ -19,8 +19,6 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
@@ -70,12 +68,6 @@ func newRigs(t testing.TB, n int, edit func(*Options)) []*rig {
 		*rigs = append(*rigs, r)
 	}
 	return *rigs
-}
-
-// commit changes the replicated values behind the registry's back.
-func (r *rig) commit(op pinset.Op) {
-	r.t.Helper()
-	testkit.Must(r.t, records.Commit(consensus.AsOperator(r.t.Context()), r.values, op))
 }
 
 // newGuard returns a guard that also knows rows like those of the console and the pinning service.
