@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/request"
 )
 
 // readBarriers makes reads linearizable, and records the leases that they grant. Callers that
@@ -76,6 +77,7 @@ func (b *readBarriers) barrier(ctx context.Context) error {
 	if err := b.leaders.checkInCluster(); err != nil {
 		return err
 	}
+	defer request.NoteWait(ctx, "the leader", time.Now())
 	r, err := b.joinRound()
 	if err != nil {
 		return err

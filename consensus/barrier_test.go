@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
@@ -38,6 +39,28 @@ func TestQueuedBarrierKeepsItsTimeout(t *testing.T) {
 			})
 		}
 		all.Wait()
+	})
+}
+
+func TestLongWaitsAreNotedWhenTheCallerLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := openPeersOn(t, simulatedHosts(t, 1),
+			func(o *Options) { o.CommitTimeout = time.Minute }).peers[0]
+		for name, wait := range map[string]func(context.Context) error{
+			"barrier": m.Barrier,
+			"commit": func(ctx context.Context) error {
+				_, err := m.Commit(ctx, CommitOptions{}, NoOp())
+				return err
+			},
+		} {
+			for after, want := range map[time.Duration]bool{time.Second: false, request.Patience: true} {
+				ctx, leave := context.WithCancel(request.WatchWaits(AsOperator(t.Context())))
+				time.AfterFunc(after, leave)
+				if err := wait(ctx); (request.Overdue(ctx) != "") != want {
+					t.Errorf("%s, left after %s: %v; want it overdue: %t", name, after, err, want)
+				}
+			}
+		}
 	})
 }
 

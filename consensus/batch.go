@@ -212,6 +212,7 @@ func (c Commit) Err() error {
 // them, means that the operations may or may not take effect. Each operation can fail too: see
 // Commit.Errs.
 func (c *Consensus) Commit(ctx context.Context, o CommitOptions, ops ...pinset.Op) (Commit, error) {
+	defer request.NoteWait(ctx, "a commit", time.Now())
 	r, err := c.submit(ctx, o, ops)
 	if o.OnLeader {
 		return r, err

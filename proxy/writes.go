@@ -77,16 +77,17 @@ func (ws *Writes) Watch(describe Describe, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		ctx, method := r.Context(), r.Method
 		seen := &writeResponse{Recorder: request.Recorder{ResponseWriter: w}, aborted: true,
 			ofKubo: isCommand}
+		ctx, method := seen.watch.Attach(request.WatchWaits(r.Context())), r.Method
+		seen.failing = func() { fault.NoteAnswer(ctx) }
 		seen.watch.Part = func(end fault.Result) { ws.record(ctx, api, method, path, end) }
 		defer func() {
 			if end, counts := seen.result(ctx); counts {
 				seen.watch.Part(end)
 			}
 		}()
-		next.ServeHTTP(seen, r.WithContext(seen.watch.Attach(ctx)))
+		next.ServeHTTP(seen, r.WithContext(ctx))
 		seen.aborted = false
 	})
 }
@@ -135,9 +136,18 @@ func (ws *Writes) mayLog(kind lineKind) (skipped int, ok bool) {
 type writeResponse struct {
 	request.Recorder
 	watch   fault.Watch
+	failing func() // called before the status of an error is sent
 	ofKubo  bool   // the request is one of kubo's commands
 	aborted bool   // the handler has not returned
 	body    []byte // the beginning of a response with the status of an error
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *writeResponse) WriteHeader(status int) {
+	if status >= http.StatusBadRequest {
+		w.failing()
+	}
+	w.Recorder.WriteHeader(status)
 }
 
 // Write implements http.ResponseWriter.

@@ -10,12 +10,14 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -82,6 +84,12 @@ func TestOutcomesOfWrites(t *testing.T) {
 			disconnect()
 			report(consensus.ErrUnknownOutcome)(w, r)
 		}, "[abandoned]"},
+		"an unknown name": {"POST /add", report(httperr.OfInput(io.EOF)), "[refused]"},
+		"a name that takes too long": {"POST /add", report(httperr.OfInput(context.DeadlineExceeded)),
+			"[refused]"},
+		"a name without a leader": {"POST /add", report(httperr.OfInput(consensus.ErrNoLeader)),
+			"[failed]"},
+		"a path on a broken disk": {"POST /add", report(httperr.OfInput(syscall.EIO)), "[failed]"},
 		"cut while forwarded": {"POST /add", func(_ http.ResponseWriter, r *http.Request) {
 			fault.Delegate(r.Context())
 			panic(http.ErrAbortHandler)
@@ -99,6 +107,52 @@ func TestOutcomesOfWrites(t *testing.T) {
 		serveWatched(ctx, ws, c.request, c.serve)
 		disconnect()
 		if fmt.Sprint(got) != c.want {
+			t.Errorf("%s: got %v, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestOutcomesOfWritesWhoseClientLeaves(t *testing.T) {
+	var disconnect context.CancelFunc
+	leave := func(http.ResponseWriter, *http.Request) { disconnect() }
+	waited := func(idle time.Duration) http.HandlerFunc {
+		return func(_ http.ResponseWriter, r *http.Request) {
+			request.NoteWait(r.Context(), "copies", time.Now().Add(-idle))
+		}
+	}
+	type steps []http.HandlerFunc
+	cancelled, quota := report(context.Canceled), httperr.Refusal(507, errors.New("over quota"))
+	for name, c := range map[string]struct {
+		steps steps
+		want  fault.Outcome
+	}{
+		"after a 503":              {steps{respond(503, ""), leave}, fault.Failed},
+		"after a 400":              {steps{respond(400, ""), leave}, fault.Refused},
+		"between status and cause": {steps{respond(500, ""), leave, report(io.EOF)}, fault.Failed},
+		"before a 503":             {steps{leave, respond(503, "")}, fault.Abandoned},
+		"after a 200":              {steps{respond(200, ""), leave, cancelled}, fault.Abandoned},
+		"a broken connection":      {steps{leave, report(syscall.EPIPE)}, fault.Abandoned},
+		"a full disk":              {steps{leave, report(syscall.ENOSPC)}, fault.Failed},
+		"a broken disk":            {steps{leave, report(syscall.EIO)}, fault.Failed},
+		"no leader":                {steps{leave, report(consensus.ErrNoLeader)}, fault.Failed},
+		"a quota":                  {steps{leave, report(quota)}, fault.Abandoned},
+		"early in a wait":          {steps{leave, waited(time.Second), cancelled}, fault.Abandoned},
+		"late in a wait":           {steps{leave, waited(time.Minute), cancelled}, fault.Failed},
+		"late, in kubo's words":    {steps{leave, waited(time.Minute), respond(500, "")}, fault.Failed},
+		"after a wait has ended":   {steps{waited(time.Minute), leave, cancelled}, fault.Abandoned},
+	} {
+		var got []fault.Outcome
+		ws := NewWrites(slog.New(slog.DiscardHandler),
+			func(_ string, o fault.Outcome) { got = append(got, o) })
+		var ctx context.Context
+		ctx, disconnect = context.WithCancel(t.Context())
+		serveWatched(ctx, ws, "POST /api/v0/add", func(w http.ResponseWriter, r *http.Request) {
+			for _, step := range c.steps {
+				step(w, r)
+			}
+		})
+		disconnect()
+		if !slices.Equal(got, []fault.Outcome{c.want}) {
 			t.Errorf("%s: got %v, want %s", name, got, c.want)
 		}
 	}

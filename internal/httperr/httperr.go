@@ -22,6 +22,18 @@ func IsRefusal(err error) bool {
 	return ok && own.refusal
 }
 
+// OfInput marks an error of following a name, a path or a place that the client has given. Its
+// text and its status stay. A write that ends with it does not alert the operator, unless the error
+// shows a fault of the cluster; see fault.Judge.
+func OfInput(err error) error { return &ofInput{err} }
+
+// IsOfInput reports whether err has the mark of OfInput, and no status of its own.
+func IsOfInput(err error) bool { return errors.As(err, new(*ofInput)) && Status(err) == 0 }
+
+type ofInput struct{ error }
+
+func (e *ofInput) Unwrap() error { return e.error }
+
 // Status returns the status that err or one of its causes has, or 0.
 func Status(err error) int {
 	var own interface{ HTTPStatus() int }

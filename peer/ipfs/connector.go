@@ -13,6 +13,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -55,8 +56,16 @@ func (c *Connector) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, erro
 		StorageMax: min(size.StorageMax, used+uint64(free))}, nil
 }
 
-// Resolve returns the CID at an IPFS or IPNS path. A bare CID is a path too.
+// Resolve returns the CID at a client's IPFS or IPNS path. A bare CID is a path too.
 func (c *Connector) Resolve(ctx context.Context, path string) (clusterapi.Cid, error) {
+	found, err := c.resolve(ctx, path)
+	if err != nil {
+		return found, httperr.OfInput(err)
+	}
+	return found, nil
+}
+
+func (c *Connector) resolve(ctx context.Context, path string) (clusterapi.Cid, error) {
 	p, err := kubopath.NewPath(path)
 	if err != nil {
 		p, err = kubopath.NewPath("/ipfs/" + path)

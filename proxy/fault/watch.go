@@ -3,11 +3,15 @@ package fault
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
+	"syscall"
 
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/request"
 )
 
 // Outcome says how a write has ended, and whose fault a failure is.
@@ -18,7 +22,7 @@ const (
 	OK        Outcome = "ok"
 	Failed    Outcome = "failed"    // the cluster could not do it
 	Refused   Outcome = "refused"   // the client has made a mistake, or is over its quota
-	Abandoned Outcome = "abandoned" // the client has disconnected or stalled first
+	Abandoned Outcome = "abandoned" // the client has left a write that was going well
 )
 
 // Result is the end of a write.
@@ -28,19 +32,48 @@ type Result struct {
 }
 
 // Judge returns the result of the write of ctx, which has just ended with err; nothing else decides
-// whose fault a failure is. err may be nil.
+// whose fault a failure is. err may be nil. A client's departure causes errors of many kinds, so it
+// explains every error but an evident fault, unless the cluster has kept the client waiting.
 func Judge(ctx context.Context, err error) Result {
 	if err == nil {
 		return Result{Outcome: OK}
 	}
-	switch status := Status(err); {
-	case errors.Is(ctx.Err(), context.Canceled), httpserver.Stalled(ctx):
+	status := Status(err)
+	mistake := status < http.StatusInternalServerError || status == http.StatusNotImplemented ||
+		httperr.IsRefusal(err) || httperr.CodeOf(err) == httperr.OverQuota
+	switch left, wait := hasLeft(ctx), request.Overdue(ctx); {
+	case !mistake && isEvidentFault(err):
+		return Result{Failed, err}
+	case left && wait != "":
+		return Result{Failed, fmt.Errorf("the client gave up after %s: %w", wait, err)}
+	case left:
 		return Result{Abandoned, err}
-	case status < http.StatusInternalServerError, status == http.StatusNotImplemented,
-		httperr.IsRefusal(err), httperr.CodeOf(err) == httperr.OverQuota:
+	case mistake, httperr.IsOfInput(err):
 		return Result{Refused, err}
 	}
 	return Result{Failed, err}
+}
+
+// isEvidentFault reports whether neither a client's input nor its departure can have caused err.
+func isEvidentFault(err error) bool {
+	return Status(err) == http.StatusInsufficientStorage || Unavailable(err) ||
+		errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS)
+}
+
+// hasLeft reports whether the client has disconnected or stalled before it was sent an error.
+func hasLeft(ctx context.Context) bool {
+	if w := watchOf(ctx); w != nil && w.answered.Load() {
+		return false
+	}
+	return errors.Is(ctx.Err(), context.Canceled) || httpserver.Stalled(ctx)
+}
+
+// NoteAnswer records that the write of ctx is about to send the status of an error. Clients hang up
+// when they see it, which does not abandon the write.
+func NoteAnswer(ctx context.Context) {
+	if w := watchOf(ctx); w != nil && !hasLeft(ctx) {
+		w.answered.Store(true)
+	}
 }
 
 // Watch collects the reports about one write, for the edge of its request; see proxy.Writes.
@@ -49,6 +82,8 @@ func Judge(ctx context.Context, err error) Result {
 type Watch struct {
 	// Part receives the results of ReportPart at once. It may be nil.
 	Part func(Result)
+
+	answered atomic.Bool // see NoteAnswer
 
 	mu        sync.Mutex
 	reported  Result

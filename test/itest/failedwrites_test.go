@@ -88,6 +88,8 @@ func (r writeRig) successes() []tracedWrite {
 func (r writeRig) mistakes() []tracedWrite {
 	rpc, limited := r.leader.API+"/api/v0/", []string{"Authorization", "Bearer " + r.limited}
 	absent := missingCIDOf("a traced mistake")
+	const record = "bafyqabfbmfqqc" // inline, {"a": 1}
+	name := "/ipns/" + testkit.PeerID(r.t).String()
 	noRoot := testkit.CAR([]cid.Cid{cid.MustParse(absent)}, nil)
 	return []tracedWrite{
 		{"kubo's 500", "rpc refused", "500 ", "/api/v0/pin/rm not pinned",
@@ -104,6 +106,11 @@ func (r writeRig) mistakes() []tracedWrite {
 		{"client leaves", "rpc abandoned", "canceled", "", r.abandon(rpc + "add")},
 		{"REST client leaves", "rest abandoned", "canceled", "", r.abandon(r.leader.REST + "/add")},
 		{"REST pin", "rest refused", "400 ", "", r.post(r.leader.REST+"/pins/nonsense", "")},
+		{"unknown name", "rest refused", "500 ", "/pins" + name + " could not resolve",
+			r.post(r.leader.REST+"/pins"+name, "")},
+		{"path into a block", "rest refused", "inside a block", "",
+			r.post(r.leader.REST+"/pins/ipld/"+record+"/a", "")},
+		{"unknown field", "rest refused", "500 ", "", r.post(r.leader.REST+"/pins/ipld/"+record+"/b", "")},
 		{"REST quota", "rest refused", "over quota", "/add over quota",
 			r.upload(r.leader.REST+"/add", limited...)},
 		{"line", "rest refused", `200 {"line":1`, "", r.post(r.leader.REST+"/pins", "{}\n")},

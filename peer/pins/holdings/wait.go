@@ -129,16 +129,42 @@ func (h *Holdings) waitForHolders(ctx context.Context, r CommittedPin, need int,
 		held = 1
 		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
+	began := time.Now()
 	others, failures := h.ranking.Send(ctx, quickest.Request{Members: holders, Need: need - held,
 		Call: func(ctx context.Context, id peer.ID) error {
 			return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
 		},
 		GiveUp: func(all []error) bool { return errors.Is(all[len(all)-1], errHolderChanged) }})
 	if held += others; held < need {
+		request.NoteWait(ctx, "copies", lastProgress(failures, need-held, began))
 		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid,
 			failures[len(failures)-1])
 	}
 	return nil
+}
+
+// interrupted is the error of a wait for one holder whose context has ended.
+type interrupted struct {
+	error
+	progress time.Time // when the holder last got a block
+}
+
+func (e interrupted) Unwrap() error { return e.error }
+
+// lastProgress returns when the quickest holders that could make the missing copies have all last
+// made progress. A holder that has failed by itself has made none since the wait began.
+func lastProgress(failures []error, missing int, began time.Time) time.Time {
+	var times []time.Time
+	for _, err := range failures {
+		if e, ok := errors.AsType[interrupted](err); ok {
+			times = append(times, e.progress)
+		}
+	}
+	if len(times) < missing {
+		return began
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times[len(times)-missing]
 }
 
 // wait waits until one member holds the pin, as long as the member makes progress. If the member is
@@ -155,7 +181,7 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r CommittedPin,
 		failure := err
 		switch {
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return interrupted{ctx.Err(), since}
 		case err != nil:
 		case reply.Error != "":
 			failure = errors.New(reply.Error)
@@ -166,6 +192,8 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r CommittedPin,
 		case reply.Behind && r.CopyTo != nil:
 			if failure = r.CopyTo(ctx, id); failure == nil {
 				return nil
+			} else if ctx.Err() != nil { // the copy would have failed by itself without progress
+				return interrupted{ctx.Err(), time.Now()}
 			}
 			reply.Full = errors.Is(failure, syscall.ENOSPC)
 		}
@@ -187,7 +215,7 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r CommittedPin,
 			return fmt.Errorf("peer %s: %w", id, failure)
 		}
 		if !syncs.Sleep(ctx, retryInterval-time.Since(sent)) {
-			return ctx.Err()
+			return interrupted{ctx.Err(), since}
 		}
 	}
 }

@@ -6,13 +6,16 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -40,6 +43,55 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	})
 	if err == nil || !strings.Contains(err.Error(), "no room") {
 		t.Errorf("got %v, want the holder's error", err)
+	}
+}
+
+// loneHost is a host without a network.
+type loneHost struct{ host.Host }
+
+func (loneHost) ID() peer.ID { return "lone" }
+
+func TestWaitWithoutProgressIsNotedWhenTheClientLeaves(t *testing.T) {
+	pin := clusterapi.PinCid(someCID(t))
+	pin.Allocations = []peer.ID{loneHost{}.ID()}
+	for name, c := range map[string]struct {
+		fetches, leaves time.Duration // after the start
+		overdue         bool
+	}{
+		"moments into the wait":  {0, 5 * time.Second, false},
+		"a holder that is stuck": {0, 59 * time.Second, true},
+		"a holder that fetches":  {time.Hour, 5 * time.Minute, false},
+		"one that has paused":    {55 * time.Second, time.Minute, false},
+		"one that has stopped":   {30 * time.Second, time.Minute, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			holder := awaiting{reply: func(context.Context,
+				reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+				return reconcile.AwaitReply{Blocks: int(min(time.Since(began), c.fetches).Seconds())}, nil
+			}}
+			h := &Holdings{o: Options{Host: loneHost{}, Local: holder,
+				Logger:       slog.New(slog.DiscardHandler),
+				StallTimeout: func() time.Duration { return time.Minute }}}
+			ctx, leave := context.WithCancel(request.WatchWaits(t.Context()))
+			time.AfterFunc(c.leaves, leave)
+			err := h.WaitForCopies(ctx, CommittedPin{Pin: pin}, 1)
+			if got := request.Overdue(ctx); !errors.Is(err, context.Canceled) || (got != "") != c.overdue {
+				t.Errorf("%s: %v, with the note %q; want a note: %t", name, err, got, c.overdue)
+			}
+		})
+	}
+}
+
+// A stuck holder is to blame only if the others cannot make the missing copies.
+func TestLastProgressIsThatOfTheNeededHolders(t *testing.T) {
+	began, early, late := time.Unix(1, 0), time.Unix(2, 0), time.Unix(3, 0)
+	failures := []error{interrupted{context.Canceled, late}, blocks.ErrFull,
+		interrupted{context.Canceled, early}}
+	for missing, want := range map[int]time.Time{1: late, 2: early, 3: began} {
+		if got := lastProgress(failures, missing, began); !got.Equal(want) {
+			t.Errorf("%d missing: got %v, want %v", missing, got, want)
+		}
 	}
 }
 

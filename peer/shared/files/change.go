@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
@@ -235,6 +237,7 @@ func (s *fileSystem) advance(ctx context.Context, w *writer,
 // awaitCommit returns when a change is committed, with all later ones so far. If no commit runs, it
 // starts one.
 func (s *fileSystem) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
+	defer request.NoteWait(ctx, "a commit of the files", time.Now())
 	for {
 		s.mu.Lock()
 		switch {

@@ -13,9 +13,24 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/testkit"
 )
+
+func TestLongWaitForACommitIsNotedWhenTheClientLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fileSystem{Files: &Files{ctx: t.Context()}}
+		w := &writer{commit: &commit{ended: make(chan struct{})}}
+		for after, want := range map[time.Duration]bool{time.Second: false, request.Patience: true} {
+			ctx, leave := context.WithCancel(request.WatchWaits(t.Context()))
+			time.AfterFunc(after, leave)
+			if err := s.awaitCommit(ctx, w, 1); (request.Overdue(ctx) != "") != want {
+				t.Errorf("left after %s: %v; want it overdue: %t", after, err, want)
+			}
+		}
+	})
+}
 
 // An operation may take longer than the timeout. Only the wait for a block fails it.
 func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
