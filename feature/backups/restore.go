@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -177,6 +178,9 @@ func (b *Backups) plan(ctx context.Context, j *job) (api.BackupJob, error) {
 	repo := b.repositoryIn(f, seen.Place, "", now.ledger)
 	all, chosen, err := chooseSnapshot(ctx, repo, j)
 	if err != nil {
+		if j.Where.From != "" { // the client's place, not the cluster's destination
+			err = httperr.OfInput(err)
+		}
 		return api.BackupJob{}, explain(seen.Place, err)
 	}
 	done, err := b.restoreState(ctx, repo, all[chosen:], b.restoreRequest(j.jobRequest), j.warn)

@@ -44,7 +44,7 @@ func (s *Sites) Check(ctx context.Context, address string,
 		return nil, err
 	}
 	if !s.canRead(ctx, v) {
-		return nil, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot check %s: it "+
+		return nil, httperr.Refusal(http.StatusServiceUnavailable, fmt.Errorf("cannot check %s: it "+
 			"was not found within %s; pin it first", v.Cid, inspectTimeout))
 	}
 	after := clone(c.target.Site)

@@ -10,6 +10,8 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -110,7 +112,12 @@ func (r writeRig) mistakes() []tracedWrite {
 			r.post(r.leader.REST+"/pins"+name, "")},
 		{"path into a block", "rest refused", "inside a block", "",
 			r.post(r.leader.REST+"/pins/ipld/"+record+"/a", "")},
-		{"unknown field", "rest refused", "500 ", "", r.post(r.leader.REST+"/pins/ipld/"+record+"/b", "")},
+		{"unknown field", "rest refused", "500 ", "",
+			r.post(r.leader.REST+"/pins/ipld/"+record+"/b", "")},
+		{"unknown content", "rest refused", "503 ", "/names/site/check was not found",
+			r.post(r.leader.REST+"/names/site/check", `{"cid":"`+absent+`"}`)},
+		{"damaged backup", "rest refused", "damaged", "", r.post(r.leader.REST+"/backups/jobs",
+			fmt.Sprintf(`{"kind":"restore","dry_run":true,"from":%q}`, r.damagedBackup()))},
 		{"REST quota", "rest refused", "over quota", "/add over quota",
 			r.upload(r.leader.REST+"/add", limited...)},
 		{"line", "rest refused", `200 {"line":1`, "", r.post(r.leader.REST+"/pins", "{}\n")},
@@ -121,6 +128,14 @@ func (r writeRig) mistakes() []tracedWrite {
 		{"console", "console refused", "507 ", "/ui/add over quota",
 			r.upload(r.leader.API+"/ui/add", limited...)},
 	}
+}
+
+// damagedBackup returns a directory whose only snapshot cannot be decoded.
+func (r writeRig) damagedBackup() string {
+	dir := r.t.TempDir()
+	file := filepath.Join(dir, "snapshots", "20260101T000000.000Z-00000000.json")
+	r.must(nil, errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600)))
+	return dir
 }
 
 // mistakesOfTenants makes the accounts tenants, whose commands reach the leader under another path.

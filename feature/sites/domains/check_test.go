@@ -152,7 +152,7 @@ func TestFailingResolver(t *testing.T) {
 			})
 			if strings.HasSuffix(question, "TXT") {
 				err := w.Admit(user, "shop.test", "k51shop")
-				if httperr.Status(err) != http.StatusServiceUnavailable {
+				if httperr.Status(err) != http.StatusServiceUnavailable || !httperr.IsRefusal(err) {
 					t.Errorf("%s for %s: admitted with %v", name, question, err)
 				}
 			} else if got := w.Check(t.Context(), "shop.test", "k51shop"); got.State != api.DomainUnknown {

@@ -195,7 +195,7 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 func (d *Domains) checkDNSLink(ctx context.Context, host, name string) error {
 	links, err := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT)
 	if err != nil {
-		return httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot tell whether %s has "+
+		return httperr.Refusal(http.StatusServiceUnavailable, fmt.Errorf("cannot tell whether %s has "+
 			"another website: %w; try again later, or ask an administrator", host, err))
 	}
 	for _, txt := range recordsOfType[*dns.TXT](links) {
