@@ -54,3 +54,12 @@ func TestNodesWithoutAConnectionUseTheFallbackHosts(t *testing.T) {
 		t.Error("the fallback host of a removed member is still served")
 	}
 }
+
+// A member that has lost its blocks has a new node. The old one must not stand for another member.
+func TestMemberWithTwoNodesIsCountedOnce(t *testing.T) {
+	nodes, fallbacks := newWithFallbacks(t)
+	nodes[0].Admit(newHost(t).ID(), fallbacks[1].ID())
+	if got := nodes[0].Reachable(); got != 1 {
+		t.Errorf("%d members are reachable, want 1", got)
+	}
+}

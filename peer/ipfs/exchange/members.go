@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -160,16 +161,18 @@ func (m *members) usable(ctx context.Context, preferred *link) []*link {
 	return out
 }
 
-// Reachable counts the members, without edges, that a bulk fetch would ask now.
-func (m *members) Reachable() (count int) {
+// Reachable counts the members, without edges, that a bulk fetch would ask now. A member whose
+// node was replaced counts once, although its fallback host serves the routes to both nodes.
+func (m *members) Reachable() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	reached := make(map[peer.ID]bool)
 	for node, other := range m.known {
 		if !m.edges[node] && other.route().bulk.usable() {
-			count++
+			reached[cmp.Or(other.id, node)] = true
 		}
 	}
-	return count
+	return len(reached)
 }
 
 // nodeOf returns the node of a link's member, or "" if that was expelled.
