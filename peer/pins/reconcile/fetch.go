@@ -68,15 +68,15 @@ func (a *attempt) takeSlot(ctx context.Context, slots chan struct{}) error {
 	return nil
 }
 
-// fetchBlock fetches one block of a pin. A search ends early while other pins wait in its lane,
-// unless the lane extends it.
+// fetchBlock fetches one block of a pin. A search ends early while other pins wait, unless its
+// lane extends it.
 func (a *attempt) fetchBlock(ctx context.Context, pin clusterapi.Pin, block cid.Cid) error {
 	op, _ := a.operation(a.cid)
 	timeout := syncs.Backoff(searchTimeoutMin, searchTimeoutMax, op.attempts)
 	timeout += rand.N(timeout/2) - timeout/4 // searches that began together must not end together
 	extended := false
 	o := ipfs.FetchOptions{Watch: func(idle time.Duration) error {
-		if idle > timeout && !extended && a.lane != nil && a.lane.len() > 0 {
+		if idle > timeout && !extended && a.lane != nil && a.othersWait() {
 			if extended = a.lane.extend(); !extended {
 				return errOthersWait
 			}
@@ -95,6 +95,13 @@ func (a *attempt) fetchBlock(ctx context.Context, pin clusterapi.Pin, block cid.
 		a.lane.endExtension(err == nil)
 	}
 	return err
+}
+
+// othersWait reports whether pins wait in the lane of a search. A pin that was requested again
+// during its search also belongs to the lane for such requests. A flood of those empties the other
+// lanes, whose searches would then hold all slots of a gateway for the full timeout.
+func (a *attempt) othersWait() bool {
+	return a.lane.len() > 0 || a.lanes[repeated].len() > 0 && a.queue.isRequested(a.cid)
 }
 
 // fetchRest fetches the missing blocks of a pin whose root is here.

@@ -77,6 +77,14 @@ func (q *queue) shouldRestart(c cid.Cid) bool {
 	return q.entries[c].restart
 }
 
+// isRequested reports whether c has changed or was requested since a worker has taken it.
+func (q *queue) isRequested(c cid.Cid) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	e := q.entries[c]
+	return e.requeue && e.trigger == changed
+}
+
 func (q *queue) push(c cid.Cid, why trigger) {
 	if q.closed {
 		return
@@ -86,6 +94,9 @@ func (q *queue) push(c cid.Cid, why trigger) {
 	switch {
 	case e.taken:
 		e.trigger, e.requeue = min(e.trigger, why), true
+		if why == changed {
+			e.queued = time.Now().UnixNano()
+		}
 		q.entries[c] = e
 		return
 	case known && e.trigger <= why:
@@ -213,7 +224,8 @@ func (q *queue) claim(c cid.Cid) bool {
 	return true
 }
 
-// done releases c. It is queued again if it was added meanwhile.
+// done releases c. It is queued again if it was added meanwhile. A request keeps its time, or it
+// would count as newer than those that came while it waited for the worker.
 func (q *queue) done(c cid.Cid) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -221,6 +233,10 @@ func (q *queue) done(c cid.Cid) {
 	delete(q.entries, c)
 	if e.requeue {
 		q.push(c, e.trigger)
+	}
+	if next, queued := q.entries[c]; queued && e.trigger == changed {
+		next.queued = e.queued
+		q.entries[c] = next
 	}
 }
 

@@ -289,3 +289,19 @@ func TestQueuePromotes(t *testing.T) {
 		t.Errorf("took %s, %v", got.cid, err)
 	}
 }
+
+// A request keeps its time while it waits for a worker, so that it cannot overtake later ones.
+func TestRequeuedCidKeepsTheTimeOfItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, c := newQueue(), testCid(1)
+		q.claim(c)
+		q.add(c, changed)
+		requested := time.Now()
+		time.Sleep(time.Minute) // of the fake clock
+		q.add(c, retried)
+		q.done(c)
+		if got, _ := q.pop(); got.trigger != changed || !got.queued.Equal(requested) {
+			t.Errorf("got %+v, want the time %v", got, requested)
+		}
+	})
+}

@@ -164,3 +164,28 @@ func TestAllWaitingPinsAreRetried(t *testing.T) {
 		})
 	}
 }
+
+// A flood of repeats empties the lane for new pins. Its running searches must still end early, or
+// they would hold the slots of a gateway for a minute. The search for a new pin goes on.
+func TestRepeatedPinsEndTheirSearchesWhileOthersWait(t *testing.T) {
+	t.Parallel()
+	g := newRig(t)
+	occupy(g.lanes[repeated])
+	pins, blocks := smallPins(newSearches + 1)
+	g.startWithPins(nil)
+	g.eventually("the scan has ended", func() bool { return g.scansDone.Load() > 0 })
+	first := len(pins) - 1
+	g.feed.set(pins[first])
+	g.eventually("it is searched", func() bool { return g.isSearched(pins[first].Cid.Cid) })
+	g.feed.set(pins[:first]...)
+	g.eventually("one pin waits", func() bool { return g.lanes[changed].len() == 1 })
+	g.feed.set(pins[:first]...)
+	g.eventually("all but the extended ones wait as repeated requests", func() bool {
+		return g.lanes[repeated].len() == first-freeExtensions
+	})
+	if op, _ := g.operation(pins[first].Cid.Cid); op.attempts > 0 {
+		t.Fatalf("the search for the new pin has ended: %v", op.err)
+	}
+	g.supply(blocks[first])
+	g.awaitLocal(pins[first], clusterapi.IPFSPinStatusRecursive)
+}
