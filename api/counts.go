@@ -32,8 +32,9 @@ type Margin struct {
 	Peers int `json:"peers"` // the smaller one of the other two; 0 if a peer is essential
 	// Voters is how many voters may be lost without losing the quorum.
 	Voters int `json:"voters"`
-	// Content is the fewest reachable copies of any pin, less one. A pin that its reachable holders
-	// lack counts only if the cluster has a record of its content.
+	// Content is the fewest reachable copies of any pin, less one. A pin without a copy does not
+	// count if the cluster has no record of its content, and all its holders are known to have lacked
+	// it. A holder that is down is otherwise taken to have the last copy.
 	Content int `json:"content"`
 }
 

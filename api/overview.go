@@ -110,8 +110,8 @@ func (o Overview) Unfinished() (sum PinVitals) {
 type Copies struct {
 	// Away pins have no reachable copy, but an unreachable holder may have one.
 	Away int `json:"away"`
-	// Unproven counts the Away pins that a reachable holder lacks, and whose content the cluster has
-	// no record of. They may never have been found.
+	// Unproven counts the Away pins whose content the cluster has no record of, and for which a
+	// reachable holder has asked all members in vain. They may never have been found.
 	Unproven int `json:"unproven,omitempty"`
 	// Incomplete pins have no complete copy, although all their holders respond.
 	Incomplete int `json:"incomplete"`

@@ -2150,7 +2150,7 @@ components:
           additionalProperties: false
           properties:
             away: { type: integer, description: "Pins without a reachable copy, which a holder that is down may have." }
-            unproven: { type: integer, description: "Those of `away` whose content may never have been found." }
+            unproven: { type: integer, description: "Those of `away` that no member had when all were last asked. They may never have been found." }
             incomplete: { type: integer, description: "Pins without a complete copy, although all their holders respond." }
             failed: { type: integer, description: Those of `incomplete` that a holder has failed to fetch. }
             lost: { type: integer, description: Those of `failed` whose content the cluster has seen. }

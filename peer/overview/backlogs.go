@@ -151,8 +151,13 @@ func (a agreedPins) hasAllHolders(reports []backlogReport) bool {
 }
 
 // correct corrects a count for the pins, and consumes their numbers. The holders search in about
-// the same order, so it assumes that their failed pins overlap as far as possible.
+// the same order, so it assumes that their failed pins overlap as far as possible. It assumes
+// the same of the pins that they report as on no member, which is the careful choice.
 func (a agreedPins) correct(found *count, reports []backlogReport) {
+	reported := 0
+	for _, summary := range a.byMember {
+		reported = max(reported, summary.OnNoMember)
+	}
 	for {
 		statuses, pins := make(map[string]clusterapi.TrackerStatus), math.MaxInt
 		for id, summary := range a.byMember {
@@ -162,7 +167,11 @@ func (a agreedPins) correct(found *count, reports []backlogReport) {
 			status := slices.Min(slices.Collect(maps.Keys(summary.ByStatus))) // errors come first
 			statuses[id], pins = clusterapi.TrackerStatus(status), min(pins, summary.ByStatus[status])
 		}
-		found.correct(a.example, statuses, reports, pins)
+		if reported > 0 {
+			pins = min(pins, reported)
+		}
+		found.correct(a.example, evidenceOf(a.example, reported > 0), statuses, reports, pins)
+		reported -= pins
 		for id, summary := range a.byMember {
 			addTo(summary.ByStatus, int(statuses[id]), -pins)
 		}

@@ -28,11 +28,11 @@ func newCount() *count {
 }
 
 // add counts the given number of pins, which all have the status s. A negative number subtracts
-// them. seen is the result of wasSeen; it matters only if a reachable holder lacks the pins.
-func (c *count) add(s pinstatus.Status, seen bool, pins int) {
+// them. The evidence matters only if a reachable holder lacks the pins.
+func (c *count) add(s pinstatus.Status, known evidence, pins int) {
 	sum := s.Summary()
 	c.Add(sum, pins)
-	c.addCopies(sum, seen, pins)
+	c.addCopies(sum, known, pins)
 	held := sum.Held()
 	for id, info := range s.PeerMap {
 		if c.peers[id] == nil {
@@ -57,27 +57,44 @@ func (c *count) add(s pinstatus.Status, seen bool, pins int) {
 	}
 }
 
-// wasSeen reports whether the cluster has a record of a pin's content: its size. A pin without a
-// size may have been whole too, if its content arrived after its commit.
-func wasSeen(e pinset.Entry) bool { return e.Bytes > 0 }
+// evidence is what the cluster knows about the content of a pin without a reachable copy.
+type evidence uint8
+
+const (
+	noEvidence evidence = iota // it may have been whole, if it arrived after the pin's commit
+	seen                       // the pin has a size
+	onNoMember                 // it has none, and a holder has asked all members for a block in vain
+)
+
+// evidenceOf returns the evidence about a pin. reported says that a backlog has it as on no member.
+func evidenceOf(e pinset.Entry, reported bool) evidence {
+	switch {
+	case e.Bytes > 0:
+		return seen
+	case reported:
+		return onNoMember
+	}
+	return noEvidence
+}
 
 // isLacked reports whether a pin has reachable holders, none of which has a copy.
 func isLacked(sum pinstatus.Summary) bool { return len(sum.Holders) > 0 && sum.Held() == 0 }
 
 // addCopies adds pins to the histogram of copies. It leaves out those that may never have been
-// found, because some clusters always have them, and no further loss would harm them.
-func (c *count) addCopies(sum pinstatus.Summary, seen bool, pins int) {
+// found, because some clusters always have them, and no further loss would harm them. That needs
+// the word of all holders: without evidence, an absent one is taken to have the last copy.
+func (c *count) addCopies(sum pinstatus.Summary, known evidence, pins int) {
 	switch {
 	case len(sum.Holders)+sum.Away == 0:
 	case !isLacked(sum):
 		addTo(c.byCopies, sum.Held(), pins)
-	case seen:
+	case sum.Away > 0 && known == onNoMember:
+		c.Copies.Unproven += pins
+	case sum.Away > 0 || known == seen:
 		addTo(c.byCopies, 0, pins)
 		if sum.Away == 0 && sum.State() == pinstatus.Failed {
 			c.Copies.Lost += pins
 		}
-	case sum.Away > 0:
-		c.Copies.Unproven += pins
 	}
 }
 

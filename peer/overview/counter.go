@@ -137,12 +137,12 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	}
 	found := newCount()
 	for _, group := range totals.Groups {
-		found.add(idleStatus(group.Template, reports), false, group.Pins)
+		found.add(idleStatus(group.Template, reports), noEvidence, group.Pins)
 	}
 	for _, pins := range agreed {
 		pins.correct(found, reports)
 	}
-	missing := byPin(reports)
+	missing, reported := byPin(reports), listedOnNoMember(reports)
 	for key, statuses := range missing {
 		cid, err := clusterapi.CastCid([]byte(key))
 		if err != nil {
@@ -157,23 +157,23 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 			// which holders the totals counted it.
 			continue
 		}
-		found.correct(e, statuses, reports, 1)
+		found.correct(e, evidenceOf(e, reported[key]), statuses, reports, 1)
 	}
 	return derivedCount{count: found, states: states, index: totals.Index, backlog: len(missing)}, nil
 }
 
 // correct counts pins like e again, with the statuses of their holders, by member ID. They were
 // counted as stored on all holders.
-func (c *count) correct(e pinset.Entry, statuses map[string]clusterapi.TrackerStatus,
-	reports []backlogReport, pins int) {
+func (c *count) correct(e pinset.Entry, known evidence,
+	statuses map[string]clusterapi.TrackerStatus, reports []backlogReport, pins int) {
 	status := idleStatus(e.Pin, reports)
-	c.add(status, false, -pins)
+	c.add(status, noEvidence, -pins)
 	for id, actual := range statuses {
 		if status.PeerMap[id].Status == clusterapi.TrackerStatusPinned {
 			status.PeerMap[id] = clusterapi.PinInfoShort{Status: actual}
 		}
 	}
-	c.add(status, wasSeen(e), pins)
+	c.add(status, known, pins)
 }
 
 // byPin indexes the statuses in the backlogs: first by the pin's binary CID, then by member ID.
@@ -187,6 +187,17 @@ func byPin(reports []backlogReport) map[string]map[string]clusterapi.TrackerStat
 				}
 				all[string(c)][r.name] = clusterapi.TrackerStatus(status)
 			}
+		}
+	}
+	return all
+}
+
+// listedOnNoMember returns the binary CIDs that some backlog lists as on no member.
+func listedOnNoMember(reports []backlogReport) map[string]bool {
+	all := make(map[string]bool)
+	for _, r := range reports {
+		for _, c := range r.OnNoMember {
+			all[string(c)] = true
 		}
 	}
 	return all

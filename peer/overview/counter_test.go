@@ -33,6 +33,8 @@ type model struct {
 	scanning peer.ID
 	index    uint64
 	bytes    uint64 // the recorded size of each pin
+	// askedAll is the member that reports its pins as on no member, if any.
+	askedAll peer.ID
 }
 
 // modelPeer is one member's view of a model.
@@ -83,6 +85,9 @@ func (m modelPeer) summarize(listed reconcile.Partitions) ([]reconcile.Unavailab
 		}
 		g.Digest += crc64.Checksum(p.Cid.Bytes(), crc64.MakeTable(crc64.ECMA))
 		g.ByStatus[int(status)]++
+		if m.id == m.askedAll {
+			g.OnNoMember++
+		}
 		groups[key], cids[p.Cid] = g, true
 	}
 	return slices.Collect(maps.Values(groups)), cids
@@ -98,6 +103,9 @@ func (m modelPeer) BacklogAt(_ context.Context,
 		if s := statuses[m.id]; s&(clusterapi.TrackerStatusPinned|clusterapi.TrackerStatusRemote|
 			clusterapi.TrackerStatusSharded) == 0 && !summed[c] {
 			b.Pins[int(s)] = append(b.Pins[int(s)], c.Bytes())
+			if m.id == m.askedAll {
+				b.OnNoMember = append(b.OnNoMember, c.Bytes())
+			}
 		}
 	}
 	return b, nil
@@ -229,7 +237,7 @@ func TestCopies(t *testing.T) {
 		m.pin(letters, 1, time.Hour)
 	}
 	got := c.count(t.Context(), m.states)
-	want := api.Copies{Away: 2, Unproven: 1, Incomplete: 1, Single: 2, BelowMinimum: 3}
+	want := api.Copies{Away: 2, Incomplete: 1, Single: 2, BelowMinimum: 3}
 	if got.Copies != want {
 		t.Errorf("%+v, want %+v", got.Copies, want)
 	}
@@ -278,13 +286,35 @@ func TestSummariesWithSeveralStatuses(t *testing.T) {
 	reports := []backlogReport{{memberState: memberState{reachable: true}, name: "a"},
 		{memberState: memberState{reachable: true}, name: "b"}}
 	found, pin := newCount(), pintest.Plain(0)
-	found.add(idleStatus(pin, reports), false, 12)
+	found.add(idleStatus(pin, reports), noEvidence, 12)
 	agreedPins{pinset.Entry{Pin: pin}, map[string]reconcile.UnavailablePins{
 		"a": {ByStatus: map[int]int{failed: 3, queued: 7}},
 		"b": {ByStatus: map[int]int{failed: 6, queued: 4}}}}.correct(found, reports)
 	if want := (api.PinCounts{Total: 12, Held: 2, Failing: 6, InProgress: 4}); found.Pins != want ||
 		found.of("a").ByStatus["pin_error"] != 3 {
 		t.Errorf("%+v, want %+v", found.Pins, want)
+	}
+}
+
+// A summary may have evidence for only some of its pins. The others keep the margin at zero.
+func TestSummariesWithSomeEvidence(t *testing.T) {
+	const failed = int(clusterapi.TrackerStatusPinError)
+	const queued = int(clusterapi.TrackerStatusPinQueued)
+	reports := []backlogReport{{memberState: memberState{reachable: true}, name: "a"},
+		{memberState: memberState{reachable: true}, name: "b"}, {name: "down"}}
+	for _, row := range []struct{ a, b, unproven, fewest int }{
+		{0, 0, 0, 0}, {2, 0, 2, 0}, {5, 7, 7, 0}, {0, 10, 10, 2},
+	} {
+		found, pin := newCount(), pintest.Plain(0)
+		found.add(idleStatus(pin, reports), noEvidence, 10)
+		agreedPins{pinset.Entry{Pin: pin}, map[string]reconcile.UnavailablePins{
+			"a": {ByStatus: map[int]int{failed: 3, queued: 7}, OnNoMember: row.a},
+			"b": {ByStatus: map[int]int{failed: 6, queued: 4}, OnNoMember: row.b},
+		}}.correct(found, reports)
+		if found.Copies.Away != 10 || found.Copies.Unproven != row.unproven ||
+			found.fewestCopies(2) != row.fewest {
+			t.Errorf("%+v: got %+v", row, found)
+		}
 	}
 }
 

@@ -176,7 +176,8 @@ func (r *recounter) awaitScans(ctx context.Context) bool {
 	}
 }
 
-// count reads the status of all pins from the members.
+// count reads the status of all pins from the members. A status does not say that a pin is on no
+// member, so the result may be more careful than a count from the backlogs.
 func (r *recounter) count(ctx context.Context) (*count, error) {
 	found := newCount()
 	found.Pins.AsOf = time.Now()
@@ -187,7 +188,7 @@ func (r *recounter) count(ctx context.Context) (*count, error) {
 			if isLacked(s.Summary()) {
 				e, err = r.pins.AppliedEntry(ctx, s.Cid)
 			}
-			found.add(s, wasSeen(e), 1)
+			found.add(s, evidenceOf(e, false), 1)
 			loop.Advance()
 			return err
 		})

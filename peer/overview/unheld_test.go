@@ -21,7 +21,7 @@ func TestPinWithoutAReachableCopy(t *testing.T) {
 	)
 	m, c := newModel(t, 3)
 	for _, row := range []struct {
-		letters string // see model.pin
+		letters string // see model.pin; "!" says that the first member has asked all in vain
 		minimum int
 		bytes   uint64
 		content int
@@ -31,17 +31,24 @@ func TestPinWithoutAReachableCopy(t *testing.T) {
 		{"ffq", 0, 9, 0, notYet}, {"ffr", 2, 9, 0, notYet},
 		{"eeq", 0, 0, 2, unknown}, {"eer", 2, 0, 2, unknown},
 		{"eeq", 0, 9, 0, lost}, {"eer", 2, 9, 0, lost},
-		{"efd", 0, 0, 1, unproven}, {"erd", 2, 0, 1, unproven},
+		{"efd", 0, 0, 0, away}, {"erd", 2, 0, 0, away},
 		{"efd", 0, 9, 0, away}, {"erd", 2, 9, 0, away},
+		{"efd!", 0, 0, 1, unproven}, {"erd!", 2, 0, 1, unproven}, {"eed!", 0, 0, 1, unproven},
+		{"efd!", 0, 9, 0, away}, {"eed!", 0, 9, 0, away}, {"eeq!", 0, 0, 2, unknown},
 		{"rrd", 1, 0, 0, away}, {"rrd", 1, 9, 0, away},
 	} {
 		m.clear()
 		down := strings.Count(row.letters, "d")
 		m.bytes, m.states[2].reachable, c.last = row.bytes, down == 0, derivedCount{}
-		m.pin(row.letters, row.minimum, time.Hour)
+		letters, askedAll := strings.CutSuffix(row.letters, "!")
+		m.pin(letters, row.minimum, time.Hour)
 		recounted, err := c.recount.count(t.Context())
 		testkit.Must(t, err)
-		for _, counted := range []*count{c.count(t.Context(), m.states), recounted} {
+		counts := []*count{recounted}
+		if m.askedAll = ""; askedAll { // only backlogs say so
+			m.askedAll, counts = m.states[0].id, nil
+		}
+		for _, counted := range append(counts, c.count(t.Context(), m.states)) {
 			o := unfinished(3, down, 1, nil)
 			o.count = counted
 			o.complete()

@@ -26,6 +26,11 @@ func TestStatusOfPinsWithoutACopy(t *testing.T) {
 		c.must(first.Do(http.MethodPost, "/pins/"+missingCIDOf(fmt.Sprint(n))+query))
 	}
 	c.awaitUnheld("never found", unheld{incomplete: 2, margin: 2})
+	Eventually(t, time.Minute, func() error { // a search begins after the members were asked
+		wants, err := first.RPC("bitswap/wantlist")
+		return errors.Join(err, contains(string(wants), missingCIDOf("0")),
+			contains(string(wants), missingCIDOf("1")))
+	})
 
 	c.Kill(third)
 	c.awaitUnheld("never found, with a peer down", unheld{away: 2, unproven: 2, margin: 1})
@@ -46,8 +51,9 @@ func TestStatusOfPinsWithoutACopy(t *testing.T) {
 		c.must(nil, os.RemoveAll(filepath.Join(p.dir, "data", "ipfs")))
 	}
 	c.RestartReady(first, second)
-	c.awaitUnheld("whole on a peer that is down", unheld{away: 4, unproven: 2, incomplete: 1})
-	c.awaitStatus("peer3 is down. 2 pins cannot be read; it may have the only copies.")
+	// After their restart, the peers no longer know that the third one has lacked two of the pins.
+	c.awaitUnheld("whole on a peer that is down", unheld{away: 4, incomplete: 1})
+	c.awaitStatus("peer3 is down. 4 pins cannot be read; it may have the only copies.")
 
 	c.RestartReady(third)
 	Eventually(t, time.Minute, func() error { return first.PinnedOn(kept, 3) })

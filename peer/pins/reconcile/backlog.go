@@ -18,6 +18,8 @@ type Backlog struct {
 	Known bool `json:"known"`
 	// Pins has the binary CIDs of the missing pins, by tracker status.
 	Pins map[int][][]byte `json:"pins,omitempty"`
+	// OnNoMember has those of Pins of which all members have lacked a block that is still missing.
+	OnNoMember [][]byte `json:"on_no_member,omitempty"`
 	// Unavailable sums up further missing pins.
 	Unavailable []UnavailablePins `json:"unavailable,omitempty"`
 }
@@ -49,6 +51,9 @@ func (r *Reconciler) Backlog(ctx context.Context, q BacklogQuery) (Backlog, erro
 		}
 		if status != IdleStatus(pin, r.id) {
 			backlog.Pins[int(status)] = append(backlog.Pins[int(status)], pin.Cid.Bytes())
+		}
+		if op.onNoMember.Defined() {
+			backlog.OnNoMember = append(backlog.OnNoMember, pin.Cid.Bytes())
 		}
 		return ctx.Err()
 	})

@@ -169,6 +169,7 @@ func (a *attempt) runFetch(ctx context.Context, pin clusterapi.Pin, o ipfs.Fetch
 	o.MembersOnly = a.lane == nil
 	began := time.Now()
 	err := a.pins.FetchOnto(ctx, pin, o)
+	a.checkOnNoMember(ctx, a.cid)
 	if _, postponed := errors.AsType[*ipfs.MissingError](err); !postponed {
 		a.traceFetch(a.cid, began, err)
 	}

@@ -128,6 +128,9 @@ type operation struct {
 	incomplete bool     // the running attempt has missed a block
 	postponed  bool     // the pin has entered a lane since its latest failure
 	absence    *absence // nil unless the pin is unavailable
+	// onNoMember, if defined, is a block that all members lacked when they were last asked together,
+	// and that is still missing. It outlasts failures, changes, and attempts that miss a member.
+	onNoMember cid.Cid
 }
 
 // shownStatus returns the status for users. After a failure it stays failed until an attempt
@@ -328,7 +331,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 		op.absence = nil
 	}
 	r.pending.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
-		failed: failed, err: err, next: now.Add(wait), absence: op.absence})
+		failed: failed, err: err, next: now.Add(wait), absence: op.absence, onNoMember: op.onNoMember})
 	r.changes.add(Change{clusterapi.NewCid(c), failed, err.Error(), now})
 	r.failures.add(now, c, op.attempts+1, wait, err)
 	r.queue.addAfter(c, wait)

@@ -32,6 +32,8 @@ type UnavailablePins struct {
 	Digest    uint64      `json:"digest"`    // of their CIDs and their group
 	Example   []byte      `json:"example"`   // one of the binary CIDs
 	ByStatus  map[int]int `json:"by_status"` // their numbers, by tracker status
+	// OnNoMember counts those that Backlog.OnNoMember would list. The digest does not depend on it.
+	OnNoMember int `json:"on_no_member,omitempty"`
 }
 
 func hashOf(text string) uint64 {
@@ -59,6 +61,8 @@ type unavailableGroup struct {
 	hashes   uint64      // the sum of the pins' hashes
 	byStatus map[int]int // by shown status
 	revision uint64      // no pin has a later one
+
+	onNoMember int // the pins whose operation has such a block
 }
 
 type unavailableGroups map[summaryKey]*unavailableGroup
@@ -84,6 +88,7 @@ func (all unavailableGroups) add(c cid.Cid, op operation) {
 	g.pins[c] = op.absence
 	g.hashes += op.absence.hash
 	g.byStatus[int(op.shownStatus())]++
+	g.onNoMember += op.countOnNoMember()
 	g.revision = max(g.revision, op.absence.revision)
 }
 
@@ -93,9 +98,17 @@ func (all unavailableGroups) remove(c cid.Cid, op operation) {
 	delete(g.pins, c)
 	g.hashes -= op.absence.hash
 	g.byStatus[int(op.shownStatus())]--
+	g.onNoMember -= op.countOnNoMember()
 	if len(g.pins) == 0 {
 		delete(all, op.absence.key())
 	}
+}
+
+func (o operation) countOnNoMember() int {
+	if o.onNoMember.Defined() {
+		return 1
+	}
+	return 0
 }
 
 // summarize sums up the pins of a group, except for the listed ones. It returns false if none is
@@ -103,10 +116,11 @@ func (all unavailableGroups) remove(c cid.Cid, op operation) {
 func (g *unavailableGroup) summarize(key summaryKey,
 	listed map[cid.Cid]operation) (_ UnavailablePins, found bool) {
 	sum := UnavailablePins{Partition: key.partition, Digest: key.group + g.hashes,
-		ByStatus: maps.Clone(g.byStatus)}
+		ByStatus: maps.Clone(g.byStatus), OnNoMember: g.onNoMember}
 	for _, op := range listed {
 		sum.Digest -= op.absence.hash
 		sum.ByStatus[int(op.shownStatus())]--
+		sum.OnNoMember -= op.countOnNoMember()
 	}
 	maps.DeleteFunc(sum.ByStatus, func(_, pins int) bool { return pins == 0 })
 	for c := range g.pins {

@@ -15,12 +15,16 @@ func TestSummariesMatchRecount(t *testing.T) {
 	statuses := []clusterapi.TrackerStatus{clusterapi.TrackerStatusPinQueued,
 		clusterapi.TrackerStatusPinning, clusterapi.TrackerStatusPinError}
 	const cids = 2 * minSummarized
+	const onNoMember = 0 // a key beside the statuses
 	for range 20 {
 		for range cids {
 			c, op := testCid(random.IntN(cids)), operation{status: statuses[random.IntN(3)]}
 			if random.IntN(10) > 0 {
 				op.absence = &absence{hash: hashOf(c.KeyString()), group: random.Uint64N(3),
 					revision: random.Uint64N(100)}
+			}
+			if random.IntN(2) == 0 {
+				op.onNoMember = c
 			}
 			if r.pending.set(c, op); random.IntN(10) == 0 {
 				r.pending.remove(c)
@@ -42,9 +46,15 @@ func TestSummariesMatchRecount(t *testing.T) {
 		}
 		for _, op := range rest {
 			counts[[2]uint64{digests[op.absence.key()] + op.absence.group, uint64(op.status)}]++
+			if op.onNoMember.Defined() {
+				counts[[2]uint64{digests[op.absence.key()] + op.absence.group, onNoMember}]++
+			}
 		}
 		got := make(map[[2]uint64]int)
 		for _, pins := range summary {
+			if pins.OnNoMember != 0 {
+				got[[2]uint64{pins.Digest, onNoMember}] = pins.OnNoMember
+			}
 			for status, count := range pins.ByStatus {
 				got[[2]uint64{pins.Digest, uint64(status)}] = count
 			}

@@ -38,6 +38,7 @@ func (r *Reconciler) postpone(ctx context.Context, t task, missing *ipfs.Missing
 	certain := r.areAllMembers(ctx, missing.Asked)
 	if certain {
 		r.check.foundOnNoMember(t.cid)
+		r.setOnNoMember(t.cid, missing.Cid)
 	} else {
 		r.check.missedMember(t.cid)
 	}
@@ -61,6 +62,24 @@ func (r *Reconciler) postpone(ctx context.Context, t task, missing *ipfs.Missing
 	r.queue.done(t.cid) // first, or the search could not claim the CID
 	lane.add(t.cid, account, created)
 	return nil
+}
+
+func (r *Reconciler) setOnNoMember(c, block cid.Cid) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op := r.pending.at(c)
+	op.onNoMember = block
+	r.pending.set(c, op)
+}
+
+// checkOnNoMember forgets that no member had a block of c, unless the block is still missing. If it
+// has arrived here, another holder may have got the whole pin.
+func (r *Reconciler) checkOnNoMember(ctx context.Context, c cid.Cid) {
+	if op, _ := r.operation(c); op.onNoMember.Defined() {
+		if here, err := r.node.Blockstore.Has(ctx, op.onNoMember); here || err != nil {
+			r.setOnNoMember(c, cid.Undef)
+		}
+	}
 }
 
 // areAllMembers reports whether the cluster has at most count other members that store pins.
