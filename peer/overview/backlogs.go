@@ -20,20 +20,15 @@ import (
 // summaryRounds is how often the members are asked for summaries, before they list all pins.
 const summaryRounds = 3
 
-// backlogClient asks members for their backlogs. Release 0.6 knows only the method list.
+// backlogClient asks members for their backlogs.
 type backlogClient struct {
 	summarize  *link.Method[reconcile.BacklogQuery, reconcile.Backlog]
-	list       *link.Method[uint64, reconcile.Backlog]
 	candidates *link.Method[candidateQuery, candidateList]
 }
 
 func newBacklogClient(pins Pins, peers link.Members) backlogClient {
-	list := func(ctx context.Context, index uint64) (reconcile.Backlog, error) {
-		return pins.BacklogAt(ctx, reconcile.BacklogQuery{Index: index, Listed: reconcile.AllPartitions})
-	}
 	return backlogClient{
 		summarize:  link.NewMethod(peers, "/node/backlog-summary", link.CallTimeout, pins.BacklogAt),
-		list:       link.NewMethod(peers, "/node/backlog", link.CallTimeout, list),
 		candidates: link.NewMethod(peers, "/node/candidates", link.CallTimeout, serveCandidates(pins)),
 	}
 }
@@ -61,9 +56,6 @@ func (b backlogClient) fetch(ctx context.Context, s memberState,
 	}
 	var err error
 	r.Backlog, err = b.summarize.Call(ctx, s.id, q)
-	if errors.Is(err, link.ErrUnknownMethod) {
-		r.Backlog, err = b.list.Call(ctx, s.id, q.Index)
-	}
 	r.reachable = err == nil
 	return r
 }

@@ -2,14 +2,11 @@ package overview
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
@@ -82,11 +79,6 @@ func (b backlogClient) fetchCandidates(ctx context.Context, s memberState,
 		return candidateList{}
 	}
 	list, err := b.candidates.Call(ctx, s.id, q)
-	if errors.Is(err, link.ErrUnknownMethod) {
-		var backlog reconcile.Backlog
-		backlog, err = b.list.Call(ctx, s.id, q.Index)
-		list = candidateList{backlog.Known, slices.Concat(slices.Collect(maps.Values(backlog.Pins))...)}
-	}
 	if err != nil {
 		return candidateList{}
 	}
