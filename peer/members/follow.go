@@ -96,12 +96,12 @@ func (m *Membership) follow(ctx context.Context, id peer.ID) error {
 	defer nodeDials.wait()
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	ctx, cancel := context.WithCancel(ctx)
+	following, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watch := connWatch{o: m.o, contacts: m.Contacts, id: id, nodeNetwork: m.o.Node.PeerHost.Network(),
 		addrs: m.Book.recordedAddrs}
-	watching.Go(func() { watch.run(ctx) })
-	ctx, loop := loops.Start(ctx, "greet the members", loops.Quick)
+	watching.Go(func() { watch.run(following) })
+	ctx, loop := loops.Start(following, "greet the members", loops.Quick)
 	defer loop.Stop()
 	for loop.Begin(); ; {
 		pause := retryInterval
