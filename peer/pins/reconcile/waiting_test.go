@@ -178,7 +178,9 @@ func TestRepeatedPinsEndTheirSearchesWhileOthersWait(t *testing.T) {
 	g.feed.set(pins[first])
 	g.eventually("it is searched", func() bool { return g.isSearched(pins[first].Cid.Cid) })
 	g.feed.set(pins[:first]...)
-	g.eventually("one pin waits", func() bool { return g.lanes[changed].len() == 1 })
+	g.eventually("the lane is full, and one pin waits", func() bool {
+		return len(g.lanes[changed].running) == newSearches && g.lanes[changed].len() == 1
+	})
 	g.feed.set(pins[:first]...)
 	g.eventually("all but the extended ones wait as repeated requests", func() bool {
 		return g.lanes[repeated].len() == first-freeExtensions
