@@ -5,7 +5,7 @@
 // fault (errors as HTTP responses), member (requests for another peer) and upload (request bodies).
 // Nothing here stores data or runs a leader task: package peer does that.
 //
-// [Writes] counts the writes of all APIs, and logs those that fail.
+// [Writes] counts the writes of all APIs, and logs the failed ones.
 //
 // Start reading at [Handler], then in the folder of the API.
 package proxy

@@ -31,7 +31,7 @@ const (
 // errAborted is the error of a write whose handler has cut the response, or has panicked.
 var errAborted = errors.New("the response was aborted")
 
-// Writes counts the writes of all APIs by their outcomes, and logs those that fail. It is safe for
+// Writes counts the writes of all APIs by their outcomes, and logs the failed ones. It is safe for
 // concurrent use.
 type Writes struct {
 	logger *slog.Logger

@@ -57,7 +57,7 @@ func (c *count) add(s pinstatus.Status, known evidence, pins int) {
 	}
 }
 
-// evidence is what the cluster knows about the content of a pin without a reachable copy.
+// evidence says whether the content of a pin without a reachable copy is known to have existed.
 type evidence uint8
 
 const (
@@ -80,9 +80,9 @@ func evidenceOf(e pinset.Entry, reported bool) evidence {
 // isLacked reports whether a pin has reachable holders, none of which has a copy.
 func isLacked(sum pinstatus.Summary) bool { return len(sum.Holders) > 0 && sum.Held() == 0 }
 
-// addCopies adds pins to the histogram of copies. It leaves out those that may never have been
-// found, because some clusters always have them, and no further loss would harm them. That needs
-// the word of all holders: without evidence, an absent one is taken to have the last copy.
+// addCopies adds pins to the histogram of copies. It leaves out pins that may never have been
+// found, because some clusters always have them, and no further loss would harm them. That needs a
+// report from every holder: without evidence, an absent one is taken to have the last copy.
 func (c *count) addCopies(sum pinstatus.Summary, known evidence, pins int) {
 	switch {
 	case len(sum.Holders)+sum.Away == 0:

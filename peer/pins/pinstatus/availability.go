@@ -31,8 +31,8 @@ func Availability(peers []api.PeerOverview, pins uint64, c *api.Copies,
 	return "All content is available" + end
 }
 
-// describeUnreadable returns the sentence about the pins without a reachable copy. Nobody can tell
-// what an absent peer has, so it promises nothing for that peer's return.
+// describeUnreadable returns the sentence about the pins without a reachable copy. The content of
+// an absent peer is unknown, so the sentence promises nothing for that peer's return.
 func describeUnreadable(c api.Copies, absent string) string {
 	const except = "All content is available, except "
 	away, others := c.Away-c.Unproven, c.Incomplete+c.Unproven

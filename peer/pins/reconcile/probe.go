@@ -150,7 +150,7 @@ func (r *Reconciler) retryWithMoreMembers() {
 
 // retryWithAllMembers queues the first scan's pins whose attempts have missed a member, once all
 // members are reachable. The missed one may have left instead, as after the replacement of a disk.
-// The numbers do not say who was asked, so the members are asked again.
+// An attempt records only the number of asked members, so all members are asked again.
 func (r *Reconciler) retryWithAllMembers(ctx context.Context) {
 	if r.check.hasUnconfirmed() && r.areAllMembers(ctx, r.pins.ReachableMembers()) {
 		for c := range r.check.takeUnconfirmed() {

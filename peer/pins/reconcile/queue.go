@@ -224,8 +224,8 @@ func (q *queue) claim(c cid.Cid) bool {
 	return true
 }
 
-// done releases c. It is queued again if it was added meanwhile. A request keeps its time, or it
-// would count as newer than those that came while it waited for the worker.
+// done releases c. It is queued again if it was added meanwhile. A request keeps its time, so
+// that later requests still count as newer.
 func (q *queue) done(c cid.Cid) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -32,7 +32,7 @@ type UnavailablePins struct {
 	Digest    uint64      `json:"digest"`    // of their CIDs and their group
 	Example   []byte      `json:"example"`   // one of the binary CIDs
 	ByStatus  map[int]int `json:"by_status"` // their numbers, by tracker status
-	// OnNoMember counts those that Backlog.OnNoMember would list. The digest does not depend on it.
+	// OnNoMember counts the pins that Backlog.OnNoMember would list. It is not part of the digest.
 	OnNoMember int `json:"on_no_member,omitempty"`
 }
 
