@@ -311,7 +311,8 @@ func TestDeniedNames(t *testing.T) {
 	}
 	changed := ipfs.CopyNode(node)
 	changed.Namesys = chain{node.Namesys,
-		map[string]path.Path{"site.test": to("/ipns/" + key + "/docs"), key: root, "direct.test": root},
+		map[string]path.Path{"site.test": to("/ipns/" + key + "/docs"), key: root, "direct.test": root,
+			"unknown.test": to("/ipns/" + key)},
 		map[string]time.Duration{"site.test": time.Minute / 2, key: time.Hour}}
 	p := policy.Open(policy.Options{})
 	g := start(t, Options{Node: changed, Policy: p})
@@ -333,6 +334,10 @@ func TestDeniedNames(t *testing.T) {
 	if got := ask(t, "GET", g.url+"/ipns/direct.test/docs/pixel.png"); got.Header.Get(
 		"Cache-Control") != "public, max-age=60" {
 		t.Errorf("of a name without a time to live: %s, %s", got.Status, got.Header.Get("Cache-Control"))
+	}
+	if got := ask(t, "GET", g.url+"/ipns/unknown.test/docs/pixel.png"); got.Header.Get(
+		"Cache-Control") != "public, max-age=3600" {
+		t.Errorf("of such a name before another: %s, %s", got.Status, got.Header.Get("Cache-Control"))
 	}
 	note := under(t, node, root, "docs/a note.txt")
 	for what, rule := range map[string]string{

@@ -22,7 +22,7 @@ const (
 	// CacheUntilChanged is for a published name. Browsers revalidate each of its files, so they never
 	// mix files of two versions.
 	CacheUntilChanged = "public, max-age=0, s-maxage=10, must-revalidate"
-	unknownTTL        = time.Minute // for a name without a TTL
+	unknownTTL        = time.Minute // for a DNSLink whose TTL the resolver does not report
 )
 
 // Origin describes the host of a request.

@@ -12,7 +12,7 @@ import (
 
 // Names returns a name system that resolves neither denied names nor names with a denied target. It
 // resolves one name at a time, so that it checks every name on the way. The result has the shortest
-// of their TTLs.
+// of their TTLs. A TTL of 0 is unknown, and does not count.
 func (p *Policy) Names(of namesys.NameSystem) namesys.NameSystem { return allowedNames{of, p} }
 
 type allowedNames struct {
@@ -50,8 +50,8 @@ func (n allowedNames) Resolve(ctx context.Context, p path.Path,
 		if err != nil && !further {
 			return namesys.Result{}, err
 		}
-		if depth > 1 {
-			next.TTL = min(next.TTL, found.TTL)
+		if found.TTL > 0 && (next.TTL <= 0 || found.TTL < next.TTL) {
+			next.TTL = found.TTL
 		}
 		found = next
 		if further && depth == int(o.Depth) {

@@ -6,8 +6,10 @@
 // whichever peer the name is published, and jump at a restore. The leader sends each record
 // until a node outside the cluster has stored it, and republishes records before they expire.
 //
-// Not promised: names of other publishers get no such guarantees. Each peer resolves and caches
-// them as kubo does.
+// Once a client has stored a record, every peer resolves its name to that record or a newer one.
+//
+// Not promised: other names get no such guarantees. Each peer resolves and caches them as kubo
+// does.
 //
 // Start reading at records.go (the stored values), then system.go (resolving), publish.go (kubo's
 // publisher), sign.go (the cluster's own records), deliver.go and republish.go. Commands use

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -135,14 +136,14 @@ func TestDomainLeadsToName(t *testing.T) {
 	}
 }
 
-// A chain of names is cached for its shortest TTL. A TTL of 0 is unknown, and does not count.
+// A chain of names is cached for its shortest TTL. A record's TTL of 0 counts too.
 func TestChainHasItsShortestTTL(t *testing.T) {
 	names := newNames(t, newState(t)).Node().Namesys
 	for name, ttls := range map[string][]time.Duration{ // from the content to the first name
 		"first step":  {time.Hour, time.Hour, time.Minute},
 		"middle step": {time.Hour, time.Minute, time.Hour},
 		"last step":   {time.Minute, time.Hour, time.Hour},
-		"unknown":     {0, time.Minute, 0},
+		"zero":        {time.Hour, 0, time.Minute},
 	} {
 		p := newPath(t, "content")
 		for _, ttl := range ttls {
@@ -154,8 +155,8 @@ func TestChainHasItsShortestTTL(t *testing.T) {
 			p = next.AsPath()
 		}
 		if got, err := names.Resolve(consensus.AsOperator(t.Context()),
-			p); err != nil || got.TTL != time.Minute {
-			t.Errorf("%s: the TTL is %s, %v; want 1m", name, got.TTL, err)
+			p); err != nil || got.TTL != max(slices.Min(ttls), zeroTTL) {
+			t.Errorf("%s: the TTL is %s, %v; want the shortest of %v", name, got.TTL, err, ttls)
 		}
 	}
 }

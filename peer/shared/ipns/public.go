@@ -43,6 +43,6 @@ func (s *Service) IsDirect(ctx context.Context, address string) bool {
 	if err != nil {
 		return false
 	}
-	found, ours := (&nameSystem{Service: s}).resolveOwn(consensus.WithStale(ctx), p)
+	found, _, ours := (&nameSystem{Service: s}).resolveOwn(consensus.WithStale(ctx), p)
 	return ours && found.Err == nil && !found.Path.Mutable()
 }

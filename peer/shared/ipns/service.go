@@ -53,6 +53,7 @@ type Service struct {
 	o         Options
 	node      *core.IpfsNode     // see Node
 	upstream  namesys.NameSystem // for names of other publishers
+	searches  searches           // for those with a record that a client has stored
 	period    time.Duration      // pause between two publications of a record
 	lifetime  time.Duration      // of a republished record
 	siteCache *lru.Cache[string, records.Record[keys.Site]]
@@ -89,11 +90,14 @@ func New(o Options) (*Service, error) {
 	}
 	s.node.Routing = &router{ProvideManyRouter: o.Node.Routing, service: s}
 	s.node.Repo = namedRepo{o.Node.Repo, s}
-	upstream, err := upstreamNames(conf, s.node)
+	upstream, err := upstreamNames(conf, s.node, cacheSize(conf))
 	if err != nil {
 		return nil, err
 	}
 	s.upstream = upstream
+	if s.searches, err = newSearches(conf, s.node); err != nil {
+		return nil, err
+	}
 	s.node.Namesys = &nameSystem{Service: s, upstream: upstream}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
@@ -122,35 +126,41 @@ func (s *Service) Close() error {
 // cluster. It shares everything else with the node.
 func (s *Service) Node() *core.IpfsNode { return s.node }
 
-// PublicNode is Node for gateway clients. It resolves names as PublicNameSystem does. Records that
-// gateway clients store with its routing go only to the network.
+// PublicNode is Node for gateway clients. It resolves the cluster's names under the lease, and
+// without a leader as this peer last knew them. While DNS fails, it resolves DNSLinks as this peer
+// last knew them. Records that gateway clients store with its routing go only to the network.
 func (s *Service) PublicNode() *core.IpfsNode {
 	public := ipfs.CopyNode(s.node)
 	public.Routing = s.publicRouter()
-	public.Namesys = s.PublicNameSystem(s.upstream)
+	public.Namesys = &nameSystem{Service: s, upstream: s.upstream, public: true}
 	return public
 }
 
-// PublicNameSystem returns a name system for gateway clients. It resolves the cluster's names under
-// the lease, and without a leader as this peer last knew them. It resolves other names with
-// upstream, and DNSLinks as this peer last knew them while DNS fails.
+// PublicNameSystem returns the name system of PublicNode for a gateway that must not search the
+// network. upstream resolves the names for which the cluster has no record.
 func (s *Service) PublicNameSystem(upstream namesys.NameSystem) namesys.NameSystem {
-	return &nameSystem{Service: s, upstream: upstream, public: true}
+	return &nameSystem{Service: s, upstream: upstream, public: true, stored: trustRecord}
 }
 
 // Uncached returns the node's name system without its cache of other publishers' names.
 func (s *Service) Uncached() (namesys.NameSystem, error) {
 	upstream, err := kubonode.Namesys(0, 0)(s.node.Routing, s.node.DNSResolver, s.node.Repo)
-	return &nameSystem{Service: s, upstream: upstream}, err
+	return &nameSystem{Service: s, upstream: upstream, stored: searchAlways}, err
 }
 
 // upstreamNames is kubo's name system with its cache, for names of other publishers.
-func upstreamNames(conf *kuboconfig.Config, node *core.IpfsNode) (namesys.NameSystem, error) {
-	cached := kubonode.Namesys(cmp.Or(conf.Ipns.ResolveCacheSize, kubonode.DefaultIpnsCacheSize),
+func upstreamNames(conf *kuboconfig.Config, node *core.IpfsNode,
+	size int) (namesys.NameSystem, error) {
+	cached := kubonode.Namesys(size,
 		conf.Ipns.MaxCacheTTL.WithDefault(kuboconfig.DefaultIpnsMaxCacheTTL))
 	system, err := cached(node.Routing, node.DNSResolver, node.Repo)
 	if err != nil {
 		return nil, fmt.Errorf("make the name system: %w", err)
 	}
 	return system, nil
+}
+
+// cacheSize returns the number of names that kubo caches. A negative number turns the cache off.
+func cacheSize(conf *kuboconfig.Config) int {
+	return cmp.Or(conf.Ipns.ResolveCacheSize, kubonode.DefaultIpnsCacheSize)
 }

@@ -20,6 +20,7 @@ type nameSystem struct {
 	*Service
 	upstream namesys.NameSystem
 	public   bool // for gateway clients
+	stored   storedUse
 }
 
 var _ namesys.NameSystem = (*nameSystem)(nil)
@@ -73,6 +74,9 @@ func (s *nameSystem) resolve(ctx context.Context, p path.Path, o namesys.Resolve
 		}
 	}
 	for found := range s.step(ctx, p, o) {
+		if !isDomain(p) {
+			found.TTL = max(found.TTL, zeroTTL)
+		}
 		found.TTL = shorterTTL(ttl, found.TTL)
 		switch {
 		case found.Err != nil && !errors.Is(found.Err, namesys.ErrResolveRecursion):
@@ -93,6 +97,10 @@ func (s *nameSystem) resolve(ctx context.Context, p path.Path, o namesys.Resolve
 	}
 }
 
+// zeroTTL stands for a record's TTL of 0, which forbids caching. In a result, 0 means an unknown
+// TTL, which only a DNSLink has.
+const zeroTTL = time.Nanosecond
+
 // shorterTTL returns the shorter of two TTLs. Like boxo, it treats 0 as unknown and ignores it.
 func shorterTTL(a, b time.Duration) time.Duration {
 	if a <= 0 || b <= 0 {
@@ -105,12 +113,23 @@ func shorterTTL(a, b time.Duration) time.Duration {
 // namesys.ErrResolveRecursion.
 func (s *nameSystem) step(ctx context.Context, p path.Path,
 	o namesys.ResolveOptions) <-chan namesys.AsyncResult {
-	found, done := s.resolveOwn(ctx, p)
+	found, stored, done := s.resolveOwn(ctx, p)
+	upstream := s.upstream
+	if stored != nil {
+		switch s.stored {
+		case cacheByRecord:
+			upstream, found.Err = s.searches.of(stored)
+			done = found.Err != nil
+		case trustRecord:
+			found.Path, found.TTL, found.Err = target(stored, p, s.o.Now())
+			found.LastMod, done = time.Now(), true
+		}
+	}
 	if !done && s.public && isDomain(p) {
 		found, done = s.dnsLink(ctx, p)
 	}
 	if !done {
-		return s.upstream.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
+		return upstream.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
 			namesys.ResolveWithDhtRecordCount(o.DhtRecordCount),
 			namesys.ResolveWithDhtTimeout(o.DhtTimeout))
 	}
@@ -120,25 +139,26 @@ func (s *nameSystem) step(ctx context.Context, p path.Path,
 	return out
 }
 
-// resolveOwn resolves a name that the cluster has published.
+// resolveOwn resolves a name that the cluster has published. For another name, it returns the
+// record that a client has stored, or nil.
 func (s *nameSystem) resolveOwn(ctx context.Context,
-	p path.Path) (result namesys.AsyncResult, ours bool) {
+	p path.Path) (result namesys.AsyncResult, stored []byte, ours bool) {
 	if !p.Mutable() {
-		return result, false
+		return result, nil, false
 	}
 	name, known, err := s.lookUp(ctx, p.Segments()[1])
 	if err != nil || !known {
-		return namesys.AsyncResult{Err: err}, err != nil // a domain
+		return namesys.AsyncResult{Err: err}, nil, err != nil // a domain
 	}
 	raw, ours, err := s.find(ctx, name)
 	if err != nil {
-		return namesys.AsyncResult{Err: err}, true
+		return namesys.AsyncResult{Err: err}, nil, true
 	}
 	if raw == nil && s.isNode(ctx, name) {
 		if self, ok := s.publishedSelf(ctx); ok {
 			result.Path, result.Err = join(self.AsPath(), p)
 			result.TTL = namesys.DefaultResolverCacheTTL
-			return result, true
+			return result, nil, true
 		}
 	}
 	shown, preview, err := s.publicSite(ctx, name, p.Segments()[1])
@@ -150,7 +170,7 @@ func (s *nameSystem) resolveOwn(ctx context.Context,
 	case ours && !preview:
 		result.Path, result.TTL, result.Err = target(raw, p, s.o.Now())
 	case shown.Label == "" || shown.Plain:
-		return result, false
+		return result, raw, false
 	default: // a preview, or the record has expired while the cluster was off
 		base, err := path.NewPath(shown.Current().Target())
 		if err != nil {
@@ -161,7 +181,7 @@ func (s *nameSystem) resolveOwn(ctx context.Context,
 		result.TTL = siteTTL
 	}
 	result.LastMod = time.Now() // as kubo does for a new record
-	return result, true
+	return result, nil, true
 }
 
 // target returns the path to which a record resolves p, and how long that may be cached.
@@ -185,7 +205,7 @@ func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, e
 	if err != nil {
 		return nil, 0, err
 	}
-	return joined, max(ttl, 0), nil
+	return joined, max(ttl, zeroTTL), nil
 }
 
 // join replaces the name in p with base.
