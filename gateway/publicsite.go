@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// publicLookupInterval is the time between two lookups of the public host's DNSLink.
+	// publicLookupInterval is the usual time between two lookups of the public host's DNSLink.
 	publicLookupInterval = 10 * time.Second
 	// firstLookupWait is how long the first lookup may delay the start.
 	firstLookupWait = 2 * time.Second
@@ -31,6 +31,13 @@ type publicSite struct {
 	host  string // empty if the host has an entry in the settings, or cannot have a website
 	sites Sites
 	link  *atomic.Pointer[dnsLink] // holds nil until DNS has responded; outlasts a reload
+
+	interval time.Duration // between two lookups
+}
+
+// lookupInterval shortens publicLookupInterval to Ipns.MaxCacheTTL, down to a second.
+func lookupInterval(maxCacheTTL time.Duration) time.Duration {
+	return min(publicLookupInterval, max(maxCacheTTL, time.Second))
 }
 
 // dnsLink is the last known DNSLink of a host.
@@ -142,7 +149,7 @@ func (g *Gateway) watchPublicSite(first *publicSite, set *loops.Set) {
 			syncs.Notify(refreshed)
 			if err == nil {
 				failures = 0
-				loop.Tick(ctx, publicLookupInterval)
+				loop.Tick(ctx, site.interval)
 				continue
 			}
 			if failures == 0 && ctx.Err() == nil {

@@ -42,7 +42,8 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 		return nil, err
 	}
 	hosts := newHostRules(cfg.Gateway, o.Hosts)
-	public := &publicSite{resolver, hosts.watchedHost(o.PublicHost), o.Sites, &g.publicLink}
+	public := &publicSite{resolver, hosts.watchedHost(o.PublicHost), o.Sites, &g.publicLink,
+		lookupInterval(cfg.Ipns.MaxCacheTTL.WithDefault(config.DefaultIpnsMaxCacheTTL))}
 	c, err := g.contentOptions(o, cfg, public)
 	if err != nil {
 		return nil, err

@@ -22,6 +22,7 @@ func (g *Gateway) contentOptions(o Options, cfg *config.Config,
 	gw := cfg.Gateway
 	c.Policy = o.Policy
 	c.Names = o.Sites
+	c.MaxNameTTL = cfg.Ipns.MaxCacheTTL.WithDefault(0)
 	c.Metrics = o.BoxoMetrics
 	c.PageSize = o.Limits.MaxDirectoryEntries
 	c.FixedHeaders = canonicalHeaders(gw.HTTPHeaders)

@@ -53,6 +53,9 @@ type Options struct {
 	Pages          *pages.Pages
 	Metrics        prometheus.Registerer // for the metrics of kubo's gateway
 
+	// MaxNameTTL, if positive, limits how long caches may keep the responses under any name.
+	MaxNameTTL time.Duration
+
 	Names     Names
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
 	// WithoutGateways marks a context whose blocks must not be requested from other gateways.

@@ -15,6 +15,8 @@ const (
 	maxResolutions = 10_000
 	// resolutionTTL bounds the life of a resolution, because records expire without a new revision.
 	resolutionTTL = 10 * time.Second
+	// sharedTTL is the s-maxage in CacheUntilChanged.
+	sharedTTL = 10 * time.Second
 )
 
 // Names has the names of the cluster.
@@ -71,6 +73,13 @@ func (cr *contentRequest) newResolution(address string, ttl time.Duration) (*res
 	if ttl <= 0 {
 		ttl = unknownTTL
 	}
+	untilChanged := CacheUntilChanged
+	if most := cr.o.MaxNameTTL; most > 0 {
+		ttl = min(ttl, most)
+		if most < sharedTTL {
+			untilChanged = fmt.Sprintf("public, max-age=0, s-maxage=%d, must-revalidate", most/time.Second)
+		}
+	}
 	r := &resolution{root: cr.root, aliases: []string{address},
 		cacheControl: fmt.Sprintf("public, max-age=%d", int(ttl.Seconds()))}
 	name, published, err := cr.o.Names.At(cr.ctx, address)
@@ -78,7 +87,7 @@ func (cr *contentRequest) newResolution(address string, ttl time.Duration) (*res
 		return nil, err
 	}
 	if published {
-		r.name, r.file, r.cacheControl = name, name.Files[cr.root[1]], CacheUntilChanged
+		r.name, r.file, r.cacheControl = name, name.Files[cr.root[1]], untilChanged
 		r.aliases = append(r.aliases, name.Addresses...)
 	}
 	r.version = strings.Join(slices.Concat([]string{strings.Join(r.root, "/"), r.name.Title, r.file,
