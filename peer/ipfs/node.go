@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"time"
 
+	kubo "github.com/ipfs/kubo"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/node/libp2p"
@@ -74,6 +75,10 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	conf, err := r.Config()
 	if err != nil {
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
+	}
+	// Kubo has one suffix for the process. Its routers and its host read it when they are made.
+	if suffix := conf.Version.AgentSuffix.WithDefault(""); suffix != "" {
+		kubo.SetUserAgentSuffix(suffix)
 	}
 	warnOfTakenPorts(o.logger(), conf.Addresses.Swarm)
 	gater := nodeGater{refusesPublic: !o.Public}

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// settings returns the settings that both sides get beyond their defaults: CORS headers, and the
-// parts of kubo that are off by default.
+// settings returns the settings that both sides get beyond their defaults: CORS headers, a suffix
+// for the answer of id, and the parts of kubo that are off by default.
 func settings() map[string]any {
 	return map[string]any{
 		"API": map[string]any{"HTTPHeaders": map[string]any{
@@ -23,7 +23,8 @@ func settings() map[string]any {
 		}},
 		"Experimental": map[string]any{"FilestoreEnabled": true, "UrlstoreEnabled": true,
 			"Libp2pStreamMounting": true},
-		"Pubsub": map[string]any{"Enabled": true},
+		"Pubsub":  map[string]any{"Enabled": true},
+		"Version": map[string]any{"AgentSuffix": "compared"},
 	}
 }
 
