@@ -53,6 +53,7 @@ nav:
       - docs/reference/commands.md
       - docs/reference/cli.md
       - docs/reference/settings.md
+      - docs/reference/kubo-settings.md
       - docs/reference/access.md
       - docs/reference/rest.md
       - docs/reference/gateway.md

@@ -10,7 +10,8 @@
 // contains one.
 //
 // The ipfs section holds kubo's own settings under kubo's names. [MergeIPFS] merges them into a
-// kubo configuration.
+// kubo configuration. ipfs_fields.go says for each of them whether a peer applies it, and
+// [Config.IPFSWarnings] lists the values that have no effect.
 //
 // The package reads the settings file, the files with secrets and the host's name, but not the data
 // directory. Start reading at table.go and [Load].

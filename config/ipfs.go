@@ -47,22 +47,7 @@ func mergeIPFS(base *kubo.Config, settings map[string]any) (*kubo.Config, faults
 }
 
 // refusedIPFS returns why a kubo setting is refused and what to use instead, or "".
-func refusedIPFS(path string) string {
-	switch path {
-	case "ipfs.Identity":
-		return "is not a setting here: each peer generates its own identity and keeps it in the data " +
-			"directory"
-	case "ipfs.Addresses.API":
-		return "is not a setting here: use api.listen"
-	case "ipfs.Addresses.Gateway":
-		return "is not a setting here: use gateway.listen"
-	case "ipfs.Provider":
-		return "is no longer read by kubo: use ipfs.Provide"
-	case "ipfs.Reprovider":
-		return "is no longer read by kubo: use ipfs.Provide.Strategy and ipfs.Provide.DHT.Interval"
-	}
-	return ""
-}
+func refusedIPFS(path string) string { return noteOn(path, managed, renamed) }
 
 // merger merges settings into kubo's configuration and collects faults.
 type merger struct{ faults faults }

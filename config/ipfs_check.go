@@ -50,25 +50,27 @@ func checkRelay(c *kubo.Config, fs *faults) {
 // rejects but its library ignores.
 func checkRemoved(c *kubo.Config, fs *faults) {
 	if c.Experimental.ShardingEnabled {
-		fs.add("ipfs.Experimental.ShardingEnabled",
-			"is no longer used: use ipfs.Import.UnixFSHAMTDirectorySizeThreshold")
+		fs.refuseValue("ipfs.Experimental.ShardingEnabled")
 	}
 	if c.Experimental.StrategicProviding {
-		fs.add("ipfs.Experimental.StrategicProviding", "was removed: use ipfs.Provide.Enabled")
+		fs.refuseValue("ipfs.Experimental.StrategicProviding")
 	}
-	const renamed = "ipfs.Internal.UnixFSShardingSizeThreshold"
+	const oldName = "ipfs.Internal.UnixFSShardingSizeThreshold"
 	old := c.Internal.UnixFSShardingSizeThreshold
 	if old.IsDefault() {
 		return
 	}
 	if !c.Import.UnixFSHAMTDirectorySizeThreshold.IsDefault() {
-		fs.add(renamed, "was renamed and the new name is set too: keep only "+
+		fs.add(oldName, "was renamed and the new name is set too: keep only "+
 			"ipfs.Import.UnixFSHAMTDirectorySizeThreshold")
 		return
 	}
 	// Kubo copies the text without parsing it, and panics on first use.
-	checkBytes(renamed, old.WithDefault(""), fs)
+	checkBytes(oldName, old.WithDefault(""), fs)
 }
+
+// refuseValue adds the fault for a value of an unusable field.
+func (fs *faults) refuseValue(path string) { fs.add(path, "%s", noteOn(path, unusable)) }
 
 // checkBytes refuses a size that kubo cannot parse at all. It is laxer than parseKuboSize, because
 // its faults also stop settings that a cluster has stored.

@@ -2,9 +2,7 @@ package config
 
 import (
 	"errors"
-	"os"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -311,23 +309,5 @@ func TestCheckKuboMode(t *testing.T) {
 	base.AutoNAT.ServiceMode = 99
 	if fs := checkKubo(base); len(fs) != 1 || fs[0].Setting != "ipfs.AutoNAT.ServiceMode" {
 		t.Errorf("faults are %v", fs.err())
-	}
-}
-
-// TestRefusedNamesExist guards against a kubo version that renames a setting we refuse or a field
-// we look at.
-func TestRefusedNamesExist(t *testing.T) {
-	source, err := os.ReadFile("ipfs.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	names := regexp.MustCompile(`case "ipfs\.([A-Za-z.]+)"`).FindAllStringSubmatch(string(source), -1)
-	if len(names) < 3 {
-		t.Fatalf("found only %v", names)
-	}
-	for _, name := range names {
-		if err := kubo.CheckKey(name[1]); err != nil {
-			t.Errorf("kubo has no setting %s: %v", name[1], err)
-		}
 	}
 }

@@ -252,6 +252,9 @@ func (p *Peer) openSettings(context.Context) error {
 			if err := ipfs.SetConfig(p.node.Repo, p.dir.IPFS(), tree); err != nil {
 				return err
 			}
+			if p.opts.OnIPFSChange != nil {
+				p.opts.OnIPFSChange()
+			}
 			return ipfs.ApplyFilters(p.node)
 		},
 	})

@@ -79,7 +79,9 @@ type Options struct {
 	ConfigureIPFS func(*kuboconfig.Config) error
 	// CheckIPFS returns the errors in a node configuration. A change through the API is refused if it
 	// adds an error. CheckIPFS may be nil.
-	CheckIPFS    func(*kuboconfig.Config) []error
+	CheckIPFS func(*kuboconfig.Config) []error
+	// OnIPFSChange is called after a change through the API has reached the node. It may be nil.
+	OnIPFSChange func()
 	CloseTimeout time.Duration // bound on closing the embedded node
 	// Version is the version of this program.
 	Version string

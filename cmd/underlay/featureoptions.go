@@ -112,7 +112,7 @@ func (d *daemon) s3Options() (s3.Options, error) {
 
 func (d *daemon) movesOptions() (moves.Options, error) {
 	return moves.Options{Accounts: d.guard, Sites: d.sites, S3: d.s3,
-		ServiceListsAll: d.conf.PSA.AllPins}, nil
+		ServiceListsAll: d.conf.PSA.AllPins, ReviewKubo: config.ReviewKubo}, nil
 }
 
 func (d *daemon) mirrorsOptions() (mirrors.Options, error) {

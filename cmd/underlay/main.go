@@ -152,6 +152,7 @@ func configCommand(env environment) *cobra.Command {
 			if conf.File() == "" {
 				env.warnOfDefaults(cmd.Flags().NFlag() > 0)
 			}
+			env.warnOfKuboSettings(conf)
 			err = errors.Join(err, env.checkFiles(conf), env.checkKuboVariables(conf))
 			return errors.Join(printed, wrongSettings(err))
 		},

@@ -64,6 +64,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		KeepCluster:    d.keepCluster,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		CheckIPFS:      config.CheckIPFSValues,
+		OnIPFSChange:   d.warnOfKuboSettings,
 		CloseTimeout:   c.ShutdownTimeout / 2,
 		Version:        version(),
 		Logger:         d.log(logging.Peer),
@@ -229,6 +230,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o := d.gatewayListenerOptions(c)
 	p := d.peer
 	g := c.Gateway
+	o.Limits = c.GatewayLimits(d.node)
 	o.Removals = p.Removals
 	o.Sites = d.sites
 	o.Private = d.features.gatewayHandlers()

@@ -126,7 +126,8 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 	}
 	useGateway := func() {}
 	// A new handler has an empty cache, so the old one stays unless its settings or files may differ.
-	if g := now.Gateway; !reflect.DeepEqual(was.Gateway, g) || g.LandingPage+g.RobotsFile != "" {
+	if g := now.Gateway; !reflect.DeepEqual(was.Gateway, g) || g.LandingPage+g.RobotsFile != "" ||
+		was.GatewayLimits(d.node) != now.GatewayLimits(d.node) {
 		var failure error
 		useGateway, failure = d.gateway.Replace(d.gatewayOptions(now))
 		if failure != nil {
@@ -144,6 +145,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 		d.useGateways(now)
 		useGateway()
 		d.peer.AnnounceGateway(d.gateway.Provider())
+		d.warnOfKuboSettings()
 		syncs.Notify(d.reloaded)
 	}, err
 }

@@ -54,6 +54,8 @@ type daemon struct {
 	features
 	runFile  *runfile.Entry // nil: none
 	reloaded chan struct{}  // has a token after a reload of the settings
+
+	kuboWarnings kuboWarnings
 }
 
 // task runs until its context ends.
@@ -127,6 +129,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("read the node's settings: %w", err)
 	}
+	d.warnOfKuboSettings()
 	d.openPurges()
 	if err := d.openCoreAPIs(ctx); err != nil {
 		return err

@@ -17,6 +17,7 @@ type Options struct {
 	S3       *s3.Service
 	// ServiceListsAll means that the pinning service lists adopted pins too.
 	ServiceListsAll bool
+	ReviewKubo      KuboReview // may be nil
 }
 
 // Open returns a peer's adoptions and exports.
@@ -27,7 +28,7 @@ func Open(p *peer.Peer, o Options) (*Moves, error) {
 		Dials: conf.Dials, Logger: conf.Logger,
 		State: p.Replicated(), Sealer: p.Secrets(), Node: p.Node(), Local: p.LocalPins(),
 		Pinset: p.Pinset(), Keys: p.SharedKeys(), IPNS: p.IPNS(), Files: p.Files(),
-		Settings: p.Settings(), Members: p, Now: p.Now,
+		Settings: p.Settings(), ReviewKubo: o.ReviewKubo, Members: p, Now: p.Now,
 		Recover: p.API().Recover, Connected: p.API().Contacts.Alive,
 		Account: accounts.OwnerNamed, AccountName: o.Accounts.AccountName,
 		Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()}, ServiceListsAll: o.ServiceListsAll,

@@ -17,6 +17,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/pinservice"
@@ -59,7 +60,8 @@ func newIdleRigOn(t *testing.T, p *peer.Peer) *rig {
 	r.s3, err = s3.Open(r.peer, s3.Options{Accounts: r.accounts, Sites: r.sites, Listens: true,
 		Region: "us-east-1", Logger: logger})
 	testkit.Must(t, err)
-	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3})
+	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3,
+		ReviewKubo: config.ReviewKubo})
 	testkit.Must(t, err)
 	testkit.Must(t, r.peer.Pinset().Resources.Register(r.pinning.Feature().Resource))
 	testkit.Must(t, r.peer.Pinset().Resources.Register(r.sites.Feature().Resource))

@@ -15,8 +15,10 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
 // kuboRepo returns a repository with a pin, a file and a setting, and the CID of the pin's last
@@ -29,6 +31,7 @@ func kuboRepo(t *testing.T, name string) (dir, leaf string) {
 	conf, err := kuboconfig.InitWithIdentity(identity)
 	testkit.Must(t, err)
 	conf.Ipns.RecordLifetime = "72h"
+	conf.Gateway.NoFetch, conf.Datastore.GCPeriod = true, "5m"
 	dir = t.TempDir()
 	testkit.Must(t, fsrepo.Init(dir, conf))
 	repo, err := fsrepo.Open(dir)
@@ -62,12 +65,31 @@ func adoptRepository(t *testing.T, r *rig) {
 	if r.hasBlock(t, leaf) {
 		t.Error("a dry run serves the repository")
 	}
-	r.expect(t, api.MoveRequest{From: dir}, want)
+	contains(t, r.expect(t, api.MoveRequest{From: dir}, want).Notes, "settings: Gateway.NoFetch",
+		"alternatives: Datastore.GCPeriod")
 	want.known = 4
 	r.expect(t, api.MoveRequest{From: dir}, want)
 	contains(t, r.expect(t, api.MoveRequest{From: dir, Release: true}, counts{}).Notes, "may delete")
 	testkit.Must(t, os.RemoveAll(dir))
 	if !r.hasBlock(t, leaf) {
 		t.Error("the release has not copied the blocks")
+	}
+}
+
+// Kubo's Bloom filter knows only the blocks of the start and later writes.
+func TestAdoptionWithABloomFilter(t *testing.T) {
+	r := newIdleRigOn(t, peertest.Start(t, func(o *peer.Options) {
+		withSecret(o)
+		local := o.ConfigureIPFS
+		o.ConfigureIPFS = func(conf *kuboconfig.Config) error {
+			conf.Datastore.BloomFilterSize = 1 << 10
+			return local(conf)
+		}
+	}))
+	r.serve(t)
+	dir, leaf := kuboRepo(t, "filtered")
+	r.expect(t, api.MoveRequest{From: dir, BlocksOnly: true}, counts{})
+	if !r.hasBlock(t, leaf) {
+		t.Error("the node does not find an adopted block")
 	}
 }

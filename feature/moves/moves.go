@@ -93,7 +93,8 @@ type dependencies struct {
 	Now      func() time.Time // returns the cluster time, derived from all members' clocks
 	Logger   *slog.Logger
 
-	ServiceListsAll bool // see Options
+	ServiceListsAll bool       // see Options
+	ReviewKubo      KuboReview // may be nil
 	// Account returns the account with a name or ID.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
 	// AccountName returns the name of an account, or the ID of a removed one.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo/common"
 	"github.com/ipfs/kubo/repo/fsrepo"
 
@@ -49,6 +50,41 @@ func (r *run) adoptSettings(ctx context.Context, state *kuborepo.State) error {
 		if err := r.report(ctx, "setting "+key, "", err); err != nil {
 			return err
 		}
+	}
+	return r.noteOtherSettings(state.Config)
+}
+
+// KuboReview compares the configuration file of a repository with that of the peer's node. It
+// returns, by path, a warning for each value that has no effect in a peer, and the paths of the
+// other values that the node lacks. It leaves out kubo's defaults.
+type KuboReview func(file map[string]any,
+	node *kuboconfig.Config) (warnings map[string]string, differing []string)
+
+// noteOtherSettings tells the user of the settings that an adoption leaves behind. The addresses
+// and the store belong to the old node, so nobody expects them.
+func (r *run) noteOtherSettings(file map[string]any) error {
+	node, err := r.o.Node.Repo.Config()
+	if err != nil || r.o.ReviewKubo == nil {
+		return err
+	}
+	warnings, differing := r.o.ReviewKubo(file, node)
+	portable := portableKeys(file)
+	differing = slices.DeleteFunc(differing, func(key string) bool {
+		return slices.Contains(portable, key) || strings.HasPrefix(key, "Addresses.") ||
+			key == "Datastore.Spec"
+	})
+	if len(differing) > 0 {
+		r.note("some settings are not imported; if you need them, use \"ipfs config\" or the section "+
+			"ipfs of the peers' settings: %s", strings.Join(differing, ", "))
+	}
+	useless := slices.Sorted(maps.Keys(warnings))
+	for _, key := range useless {
+		r.o.Logger.Warn("a setting of an adopted repository does not apply", "setting", key,
+			"reason", warnings[key])
+	}
+	if len(useless) > 0 {
+		r.note("some settings have no effect in a peer, and its log names the alternatives: %s",
+			strings.Join(useless, ", "))
 	}
 	return nil
 }

@@ -71,6 +71,9 @@ func Open(root string) (*Dir, error) {
 	return d, nil
 }
 
+// Paths returns a data directory only for the paths of its files. It holds no lock.
+func Paths(root string) *Dir { return &Dir{root: root} }
+
 func (d *Dir) IPFS() string         { return filepath.Join(d.root, "ipfs") }
 func (d *Dir) Cluster() string      { return filepath.Join(d.root, "cluster") }
 func (d *Dir) identityFile() string { return filepath.Join(d.root, "cluster", "identity.json") }

@@ -69,15 +69,17 @@ func (r nodeRepo) withPacks(store *blocks.Store) nodeRepo {
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
-// Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's cache of
-// keys above the packs, which would hide the uses of a block, and would report it after its
-// removal. During startup it turns off kubo's Bitswap server, if that is replaced.
+// Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's caches of
+// keys above the packs. One would hide the uses of a block, and would report it after its removal.
+// The Bloom filter would hide the blocks of an adopted repository. During startup it turns off
+// kubo's Bitswap server, if that is replaced.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
 	if err != nil {
 		return nil, err
 	}
-	cached := r.noKeyCache && conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0
+	cached := r.noKeyCache &&
+		(conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0 || conf.Datastore.BloomFilterSize != 0)
 	hidden := r.hideBootstrap.Load()
 	replaced := r.hideBitswapServer.Load()
 	if !cached && !hidden && !replaced {
@@ -92,8 +94,14 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	}
 	if cached {
 		without.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)
+		without.Datastore.BloomFilterSize = 0
 	}
 	return &without, nil
+}
+
+// StoredConfig returns the configuration in a node's file, with the values that the node ignores.
+func StoredConfig(n *core.IpfsNode) (*kuboconfig.Config, error) {
+	return n.Repo.(nodeRepo).Repo.Config()
 }
 
 // Close implements repo.Repo.

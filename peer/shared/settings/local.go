@@ -50,13 +50,10 @@ type savedSettings struct {
 // cluster.
 func OpenLocal(o LocalOptions) *Local {
 	l := &Local{o: o, layers: layers{public: o.Public, override: o.Override, validate: o.Validate}}
-	raw, err := os.ReadFile(o.File)
+	var content savedSettings
+	err := readJSON(o.File, &content)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l
-	}
-	var content savedSettings
-	if err == nil {
-		err = json.Unmarshal(raw, &content)
 	}
 	if err != nil {
 		o.Logger.Error("cannot read the saved settings; they will be fetched from the cluster",
@@ -104,4 +101,38 @@ func (l *Local) save(values []pinset.Value) error {
 		return fmt.Errorf("encode the current settings: %w", err)
 	}
 	return l.o.Write(l.o.File, raw)
+}
+
+// ReadChanged returns the part of a node's configuration file that was changed through the API. It
+// takes the paths from LocalOptions.File, where only the values are sealed. Without that file it
+// returns nil.
+func ReadChanged(file, nodeFile string) (Tree, error) {
+	var saved savedSettings
+	if err := readJSON(file, &saved); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	var node Tree
+	if err := readJSON(nodeFile, &node); err != nil {
+		return nil, err
+	}
+	var paths []Path
+	for _, v := range saved.Values {
+		if path, err := parseKey(v.Key); err == nil { // versionKey has no path
+			paths = append(paths, path)
+		}
+	}
+	return Apply(nil, copyPaths(nil, node, paths)), nil
+}
+
+func readJSON(file string, into any) error {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(raw, into); err != nil {
+		return fmt.Errorf("decode %s: %w", file, err)
+	}
+	return nil
 }
