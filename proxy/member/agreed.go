@@ -68,8 +68,8 @@ func (a AgreedRouter) Require(w http.ResponseWriter, r *http.Request) {
 	}
 	if found.via == "" {
 		w.Header().Set(Header, a.Peers.ID().String())
-		fault.WriteKubo(w, http.StatusServiceUnavailable, fmt.Errorf("no member serves pubsub for "+
-			"the cluster; try again, or name a peer in %s: %w", Header, err))
+		fault.WriteKubo(w, http.StatusServiceUnavailable, fmt.Errorf("no member serves this command "+
+			"for the cluster; try again, or name a peer in %s: %w", Header, err))
 		return
 	}
 	watching.Go(func() {

@@ -90,7 +90,7 @@ func (a *filesAPI) intercept(next http.Handler) http.Handler {
 // nodeWithRoot returns a copy of the node with the given root.
 func (a *filesAPI) nodeWithRoot(r *http.Request, root *mfs.Root) *core.IpfsNode {
 	node := a.node
-	if option(r, "with-local") {
+	if option(r, "with-local") || isOffline(r) {
 		node = a.all
 	}
 	own := ipfs.CopyNode(node)

@@ -31,7 +31,7 @@ type Keys interface {
 func withKeys(k kubo, nodes nodes, keys Keys, next http.Handler) http.Handler {
 	keyed := k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		node := nodes.own
-		if option(r, "offline") {
+		if isOffline(r) {
 			node = nodes.cluster
 		}
 		store, self, err := keys.Keys(r.Context(), commandOf(r) == "key/rename")

@@ -37,7 +37,7 @@ func ruleFor(o Options, r *http.Request) nodeRule {
 		!proxy.ThroughBalancer(r, o.Balanced):
 		return thisPeer
 	case rule == agreedForNames && o.Node.PSRouter == nil,
-		rule == everyMember && option(r, "offline"), changesSettings(r):
+		rule == everyMember && isOffline(r), changesSettings(r):
 		return thisPeer
 	case command == "ping" && slices.ContainsFunc(r.URL.Query()["arg"], isAddress):
 		return thisPeer // only this peer's api.dial_networks has allowed the address

@@ -11,6 +11,7 @@ import (
 	corecommands "github.com/ipfs/kubo/core/commands"
 
 	"github.com/underlay/underlay/internal/callopts"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // patchCommands lets this package implement some commands. Kubo still checks and parses their
@@ -69,7 +70,8 @@ type callOptions struct {
 	acks  *acks
 	links *sync.Map // see withLinkCache
 
-	onResolved func(cid.Cid) // see reportingResolver
+	onResolved func(cid.Cid)       // see reportingResolver
+	forPaths   exchange.Downloader // replaces the network while paths are resolved; see withoutSearch
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }

@@ -72,12 +72,12 @@ func New(o Options) (*API, error) {
 	blocks := newClusterBlocks(removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
 	links := newClusterLinks(blocks)
 	nodes := newNodes(o, blocks, links)
-	var own, cluster, members, listing http.Handler
+	var own, cluster, writing, members, listing http.Handler
 	for _, on := range []struct {
 		node    *core.IpfsNode
 		handler *http.Handler
-	}{{nodes.own, &own}, {nodes.cluster, &cluster}, {nodes.members, &members},
-		{nodes.listing, &listing}} {
+	}{{nodes.own, &own}, {nodes.cluster, &cluster}, {nodes.writing, &writing},
+		{nodes.members, &members}, {nodes.listing, &listing}} {
 		commands, err := kubo.commands(on.node)
 		if err != nil {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
@@ -113,8 +113,10 @@ func New(o Options) (*API, error) {
 	whole["repo/gc"] = collectAll(o.Peers, own)
 	whole["repo/stat"] = statCluster(kubo, o, blocks)
 	whole["stats/repo"] = whole["repo/stat"]
-	whole[""] = common(byBlocks(own, withLinkCache(cluster)))
-	addressed := member.NewRouter(o.Peers, alone, whole, o.Logger)
+	whole[""] = common(byBlocks(own, withLinkCache(cluster), writing))
+	whole["pin/remote/add"] = pinRemotely(o, links, whole[""])
+	addressed := member.NewRouter(o.Peers, withoutSearch(blocks, alone), withoutSearch(blocks, whole),
+		o.Logger)
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
 	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
 	return &API{Clients: checkInput(o, routed)}, nil
@@ -132,6 +134,7 @@ func checkInput(o Options, next http.Handler) http.Handler {
 type nodes struct {
 	own     *core.IpfsNode // this peer's blocks, the cluster's pins
 	cluster *core.IpfsNode // the blocks of all peers, the cluster's pins
+	writing *core.IpfsNode // like own; reads the blocks of all peers
 	members *core.IpfsNode // like own, for other members; follows pins through the blocks of all peers
 	listing *core.IpfsNode // like members, but it never fetches a block
 }
@@ -144,6 +147,8 @@ func newNodes(o Options, blocks *clusterBlocks, links clusterLinks) nodes {
 	own := ipfs.CopyNode(o.Node)
 	own.Pinning = pins
 	own.DAG = boundSessions{o.Node.DAG}
+	own.UnixFSPathResolver = limitedResolver{o.Node.UnixFSPathResolver}
+	own.IPLDPathResolver = limitedResolver{o.Node.IPLDPathResolver}
 	own.Blockstore = removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}
 	if o.Node.Filestore != nil {
 		own.Blockstore = nocopyStore{own.Blockstore, filepath.Dir(o.Repo)}
@@ -152,11 +157,13 @@ func newNodes(o Options, blocks *clusterBlocks, links clusterLinks) nodes {
 	cluster.Blockstore = blocks
 	cluster.Blocks = blockservice.New(blocks, cluster.Exchange)
 	cluster.Pinning = splitPinner{reading, pins}
+	writing := ipfs.CopyNode(own)
+	writing.Blockstore = inputBlocks{own.Blockstore, blocks}
 	members := ipfs.CopyNode(own)
 	members.Pinning = reading
 	listing := ipfs.CopyNode(members)
 	listing.DAG = links
-	return nodes{own, cluster, members, listing}
+	return nodes{own, cluster, writing, members, listing}
 }
 
 // commandMux maps commands to handlers. The handler of "" serves all others.
@@ -170,14 +177,17 @@ func (m commandMux) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.ServeHTTP(w, r)
 }
 
-// byBlocks routes commands that see all peers' blocks to cluster, and the others to own.
-func byBlocks(own, cluster http.Handler) http.Handler {
+// byBlocks routes each command to the node with its blocks.
+func byBlocks(own, cluster, writing http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if seesCluster(r) {
+		switch {
+		case seesCluster(r):
 			cluster.ServeHTTP(w, r)
-			return
+		case traitsOf(commandOf(r)).blocks == inputsOfAll:
+			writing.ServeHTTP(w, r)
+		default:
+			own.ServeHTTP(w, r)
 		}
-		own.ServeHTTP(w, r)
 	})
 }
 

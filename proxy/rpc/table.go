@@ -29,6 +29,7 @@ const (
 	ownBlocks     blocksUse = iota // this peer's
 	allBlocks                      // all peers'
 	offlineBlocks                  // all peers' if the request is offline, otherwise this peer's
+	inputsOfAll                    // all peers' for reads, this peer's for writes; see inputBlocks
 )
 
 // filesUse describes how a command uses the cluster's files.
@@ -60,8 +61,10 @@ func traitsOf(command string) traits {
 	case "add":
 		return traits{files: filesIfToFiles, upload: "pin", stores: true}
 	case "dag/import":
-		return traits{upload: "pin-roots", stores: true}
-	case "block/put", "dag/put", "object/patch/add-link", "object/patch/rm-link":
+		return traits{blocks: inputsOfAll, upload: "pin-roots", stores: true}
+	case "object/patch/add-link", "object/patch/rm-link":
+		return traits{blocks: inputsOfAll, stores: true, creates: true}
+	case "block/put", "dag/put":
 		return traits{stores: true, creates: true}
 	case "pin/update":
 		return traits{stores: true}
@@ -137,12 +140,14 @@ func ruleOf(command string) nodeRule {
 	case "pubsub/ls", "pubsub/peers", "pubsub/pub", "pubsub/reset", "pubsub/sub",
 		"name/pubsub/cancel", "name/pubsub/state", "name/pubsub/subs":
 		return agreedOnly
+	// A tunnel belongs to the node that id shows, and its addresses to that node's host.
+	case "p2p/close", "p2p/forward", "p2p/listen", "p2p/ls", "p2p/stream/close", "p2p/stream/ls":
+		return agreedOnly
 	case "name/get", "name/publish", "name/put", "name/resolve", "routing/get", "routing/put":
 		return agreedForNames
 
-	// Their targets belong to one host.
-	case "mount", "p2p/close", "p2p/forward", "p2p/listen", "p2p/ls", "p2p/stream/close",
-		"p2p/stream/ls":
+	// They act on the files or the disk of one host.
+	case "mount", "filestore/dups", "filestore/ls", "filestore/verify", "repo/verify":
 		return thisPeer
 	// They describe or control one process.
 	case "diag/cmds", "diag/cmds/clear", "diag/cmds/set-time", "diag/healthy", "diag/profile",
@@ -169,7 +174,7 @@ func seesCluster(r *http.Request) bool {
 	case allBlocks:
 		return true
 	case offlineBlocks:
-		return option(r, "offline") || option(r, "local-only")
+		return isOffline(r) || option(r, "local-only")
 	}
 	return false
 }
@@ -196,7 +201,7 @@ func onlyReads(r *http.Request) bool { return traitsOf(commandOf(r)).reads }
 func storesUnpinned(r *http.Request) bool {
 	t := traitsOf(commandOf(r))
 	unpinned := t.upload != "" && !pinsUpload(r) || t.creates && !option(r, "pin")
-	return unpinned && usesFiles(r) == filesUnused && !option(r, "offline")
+	return unpinned && usesFiles(r) == filesUnused && !isOffline(r)
 }
 
 // changesSettings reports whether a request changes the shared settings.

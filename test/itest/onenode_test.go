@@ -20,7 +20,7 @@ func TestOneNodeTowardsTheNetwork(t *testing.T) {
 	c := newCluster(t)
 	for i, p := range c.prepareThree() {
 		p.flags = []string{"--ipfs", "Pubsub.Enabled=true", "--ipfs", "Ipns.UsePubsub=true",
-			"--ipfs", "Provide.Enabled=true"}
+			"--ipfs", "Provide.Enabled=true", "--ipfs", "Experimental.Libp2pStreamMounting=true"}
 		if i < 2 {
 			p.flags = append(p.flags, "--api-dial-networks", "127.0.0.1")
 		}
@@ -40,6 +40,8 @@ func TestOneNodeTowardsTheNetwork(t *testing.T) {
 	for _, test := range []sharedTest{
 		{"EveryMember", testEveryMember}, {"MembersStayConnected", testMembersStayConnected},
 		{"Provide", testProvideElsewhere}, {"NamesOverPubsub", testNamesOverPubsub},
+		{"StoredRecords", testStoredRecordsApplyAtOnce}, {"Tunnels", testTunnels},
+		{"Origins", testOriginsHoldTheContent},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			own := *c
@@ -134,6 +136,38 @@ func testNamesOverPubsub(t *testing.T, c *Cluster) {
 		return others[1].balanced().reads(name, "name/pubsub/subs", "ipns-base=b58mh")
 	})
 	c.must(nil, others[1].balanced().reads("true", "name/pubsub/cancel", name))
+}
+
+// Through a balancer, all commands of p2p use one node. A direct client uses its own peer's.
+func testTunnels(t *testing.T, c *Cluster) {
+	agreed := c.agreedMember()
+	first, second := c.Others(agreed)[0], c.Others(agreed)[1]
+	c.must(first.balanced().RPC("p2p/listen", "/x/shared", "/ip4/127.0.0.1/tcp/9"))
+	c.must(second.balanced().RPC("p2p/forward", "/x/out", "/ip4/127.0.0.1/tcp/0",
+		"/p2p/"+first.nodeID(t)))
+	c.must(first.RPC("p2p/listen", "/x/own", "/ip4/127.0.0.1/tcp/9"))
+	for p, want := range map[*Peer]int{first.balanced(): 2, second.balanced(): 2, agreed: 2,
+		first: 1, second: 0} {
+		if got, err := p.RPC("p2p/ls"); err != nil || strings.Count(got, "/x/") != want {
+			t.Errorf("p2p/ls through %s: %s, %v, want %d tunnels", p.Name, got, err, want)
+		}
+	}
+	for _, args := range [][]string{{"p2p/stream/ls"}, {"p2p/stream/close", "all=true"},
+		{"p2p/close", "all=true"}} {
+		if _, by, err := first.balanced().callNode("", args[0], args[1:]...); err != nil ||
+			by != agreed.ID {
+			t.Errorf("%s has run on %s, %v, want %s", args[0], by, err, agreed.ID)
+		}
+	}
+	held, err := first.balanced().http.Post(first.API+
+		"/api/v0/p2p/listen?foreground=true&arg=/x/held&arg=/ip4/127.0.0.1/tcp/9", "", nil)
+	c.must(nil, err)
+	c.must(nil, errors.Join(agreed.reads("/x/held", "p2p/ls"), held.Body.Close()))
+	Eventually(t, 30*time.Second, func() error { return agreed.reads("null", "p2p/ls") })
+	if closed, _, err := second.balanced().callNode(first.ID, "p2p/close", "all=true"); err != nil ||
+		closed != "1\n" {
+		t.Errorf("p2p/close on a named peer: %q, %v, want 1", closed, err)
+	}
 }
 
 func testAgreedMember(t *testing.T, c *Cluster) {

@@ -48,6 +48,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 	share(t, []sharedTest{
 		{"WriteHereReadThere", testWriteHereReadThere},
 		{"UnpinnedBlocksAreThoseOfTheCluster", testUnpinnedBlocksAreThoseOfTheCluster},
+		{"AnswersDoNotDependOnThePeer", testAnswersDoNotDependOnThePeer},
 		{"AddOfManyFilesThroughBalancer", testAddOfManyFilesThroughBalancer},
 		{"AddOfManyFilesThroughEndpoint", testAddOfManyFilesThroughEndpoint},
 		{"EndpointKeepsTheChecks", testEndpointKeepsTheChecks},
@@ -70,6 +71,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"RandomWritesToFiles", testRandomWritesToFiles},
 		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
 		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
+		{"StoredRecordsApplyAtOnce", testStoredRecordsApplyAtOnce},
 		{"PublishPins", testPublishPins},
 		{"LoopsShowSignsOfLife", testLoopsShowSignsOfLife},
 	})

@@ -38,7 +38,8 @@ func cases() []testCase {
 		pinCases(), pinKindCases(), pinListCases(), pinUpdateCases(), pinRemoteCases(),
 		blockCases(), dagCases(), importCases(), objectCases(), readCases(),
 		filesCases(), filesWriteCases(), filesTreeCases(), filesStateCases(),
-		keyCases(), keyImportCases(), nameCases(), namePutCases(),
+		keyCases(), keyImportCases(), nameCases(), namePutCases(), storedRecordCases(),
+		offlineCases(),
 		cidCases(), nodeCases(), networkCases(),
 		repoCases(), // collects the garbage of the cases above
 		refusedCases(),

@@ -3,7 +3,11 @@ package rpcdiff
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,7 +25,8 @@ func checkWorkflows(t *testing.T, kubo, cluster *target) {
 	for _, c := range []struct {
 		name string
 		run  func(*workflow)
-	}{{"connections", useConnections}, {"subscriptions", useSubscriptions}, {"peering", usePeering}} {
+	}{{"connections", useConnections}, {"subscriptions", useSubscriptions}, {"peering", usePeering},
+		{"tunnels", useTunnels}, {"remote pins", useRemotePins}} {
 		t.Run(c.name, func(t *testing.T) {
 			want, got := runWorkflow(t, kubo, outside, c.run), runWorkflow(t, cluster, outside, c.run)
 			apidiff.Report(t, differences(), c.name, apidiff.Compare(cluster.name, c.name, want.labels,
@@ -74,6 +79,47 @@ func usePeering(w *workflow) {
 	w.connect()
 	w.do(rpc("swarm/disconnect", "arg=/p2p/$outside"))
 	w.do(rpc("swarm/disconnect", "arg=/p2p/"+strangerID, "encoding=text"))
+}
+
+func useTunnels(w *workflow) {
+	w.do(rpc("p2p/listen", "arg=/x/in", "arg=/ip4/127.0.0.1/tcp/9"))
+	w.do(rpc("p2p/listen", "arg=/x/in", "arg=/ip4/127.0.0.1/tcp/9"))
+	w.doThrice(rpc("p2p/ls"))
+	w.do(rpc("p2p/forward", "arg=/x/out", "arg=/ip4/127.0.0.1/tcp/0", "arg=/p2p/$outside"))
+	w.doThrice(rpc("p2p/stream/ls"))
+	w.doThrice(rpc("p2p/close", "protocol=/x/in"))
+	w.doThrice(rpc("p2p/close", "all=true"))
+}
+
+// useRemotePins uses a service that reports whether a pin has origins, in the pin's name. Its final
+// status is the name that the client has sent.
+func useRemotePins(w *workflow) {
+	service := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		var pin struct {
+			Name    string
+			Origins []string
+		}
+		status := "queued"
+		if json.NewDecoder(r.Body).Decode(&pin) != nil {
+			pin.Name = path.Base(r.URL.Path)
+			status = pin.Name
+		}
+		out.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(out, `{"requestid":%q,"status":%q,"created":"2026-01-01T00:00:00Z","delegates":[],`+
+			`"pin":{"cid":%q,"name":"origins: %t"}}`, pin.Name, status, absentCID, len(pin.Origins) > 0)
+	}))
+	defer service.Close()
+	add := func(params ...string) step { return rpc("pin/remote/add", append(params, "service=s")...) }
+	w.do(rpc("pin/remote/service/add", "arg=s", "arg="+service.URL, "arg=key"))
+	w.do(chain("remote pins"))
+	w.doThrice(add("arg=$d", "background=true"))
+	w.do(add("arg="+absentCID, "background=true", "encoding=text", "cid-base=base36"))
+	for _, name := range []string{"pinned", "failed", strings.Repeat("n", 256)} {
+		w.do(add("arg=/ipfs/$d/f", "name="+name))
+	}
+	w.do(add("arg=/ipfs/$d/none"))
+	w.do(add("arg=nonsense"))
+	w.do(rpc("pin/remote/service/rm", "arg=s"))
 }
 
 // workflow records the responses of one target. Its variables are $me, the target's ID, and
