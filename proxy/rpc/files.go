@@ -11,6 +11,7 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	cmds "github.com/ipfs/go-ipfs-cmds"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -27,8 +28,8 @@ type Files interface {
 	Place(ctx context.Context) peer.ID
 	// Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 	Sync(ctx context.Context) error
-	// Read returns this peer's copy of the tree, valid until release is called. Set all if the command
-	// reads all entries of a directory.
+	// Read returns this peer's copy of the tree, valid until release is called or ctx ends. Set all
+	// if the command reads all entries of a directory.
 	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
 	// Root returns the root of this peer's copy of the tree.
 	Root() (cid.Cid, error)
@@ -98,20 +99,31 @@ func (a *filesAPI) nodeWithRoot(r *http.Request, root *mfs.Root) *core.IpfsNode 
 	return own
 }
 
+// read runs a command on a view of the tree. The view fetches nothing after the command's timeout.
 func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
-	a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
-		if member.NamedPeer(r) == "" { // a named peer reports its own state
-			if err := a.files.Sync(r.Context()); err != nil {
-				return nil, NoteFailure(r.Context(), err)
+	r = withWrapper(r, func(run cmds.Function) cmds.Function {
+		return func(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Environment) error {
+			ctx := req.Context
+			if member.NamedPeer(r) == "" { // a named peer reports its own state
+				if err := a.files.Sync(ctx); err != nil {
+					return NoteFailure(ctx, err)
+				}
 			}
+			root, release, err := a.files.Read(ctx, option(r, "long") || option(r, "l"))
+			if err != nil {
+				return NoteFailure(ctx, err)
+			}
+			defer release()
+			err = run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
+				return a.nodeWithRoot(r, root), nil
+			}))
+			if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+				return ctx.Err() // the view knows only that it was closed
+			}
+			return err
 		}
-		root, release, err := a.files.Read(r.Context(), option(r, "long") || option(r, "l"))
-		if err != nil {
-			return nil, NoteFailure(r.Context(), err)
-		}
-		atEnd(r.Context(), release)
-		return a.nodeWithRoot(r, root), nil
-	}).ServeHTTP(w, r)
+	})
+	a.kubo.handler.ServeHTTP(w, a.kubo.sameOrigin(r))
 }
 
 // routeFiles sends commands that change the files to the leader, even if the request names another
@@ -184,10 +196,7 @@ func checkMove(r *http.Request, root *mfs.Root) error {
 	if commandOf(r) != "files/mv" || len(args) != 2 {
 		return nil
 	}
-	from, to := path.Clean(args[0]), path.Clean(args[1])
-	if strings.HasSuffix(args[1], "/") || to == "/" { // the source keeps its name
-		to = path.Join(to, path.Base(from))
-	}
+	from, to := path.Clean(args[0]), targetOf(args[0], args[1])
 	if !path.IsAbs(from) || !strings.HasPrefix(to+"/", from+"/") {
 		return nil
 	}

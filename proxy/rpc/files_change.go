@@ -7,12 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
-	"time"
 
-	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
-	"github.com/ipfs/kubo/core/coreapi"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/upload"
@@ -46,7 +42,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	var end func() func(context.Context) error
 	var refused error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
-	replay := a.withSafeWrite(withFlush(r), body)
+	replay := a.withFetchedSource(a.withSafeWrite(withFlush(r), body))
 	if r.Body != http.NoBody { // kubo treats that value as no input
 		replay.Body = io.NopCloser(body)
 	}
@@ -54,7 +50,6 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		if err := body.rewind(); err != nil {
 			return nil, fmt.Errorf("read the request: %w", err)
 		}
-		a.fetchSource(r)
 		root, finish, err := a.files.Begin(r.Context())
 		refused = err
 		if err != nil {
@@ -110,37 +105,4 @@ func withFlush(r *http.Request) *http.Request {
 		}
 	}
 	return r.Clone(r.Context())
-}
-
-// sourceMargin is the part of a command's timeout that fetchSource leaves to the command, so that
-// the command itself reports the timeout.
-const sourceMargin = 50 * time.Millisecond
-
-// fetchSource fetches the source of a copy before the operation begins, so that other operations
-// need not wait for it. It ignores errors, because the command reports them.
-func (a *filesAPI) fetchSource(r *http.Request) {
-	source := r.URL.Query().Get("arg")
-	if commandOf(r) != "files/cp" || !strings.HasPrefix(source, "/ipfs/") {
-		return
-	}
-	ctx := r.Context()
-	if limit, err := time.ParseDuration(r.URL.Query().Get("timeout")); err == nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit-sourceMargin)
-		defer cancel()
-	}
-	api, err := coreapi.NewCoreAPI(a.node)
-	if err != nil {
-		return
-	}
-	p, err := path.NewPath(strings.TrimRight(source, "/"))
-	if err != nil {
-		return
-	}
-	if immutable, err := path.NewImmutablePath(p); err == nil {
-		atEnd(ctx, a.files.Hold(ctx, immutable.RootCid()))
-	}
-	if node, err := api.ResolveNode(ctx, p); err == nil {
-		a.files.Prepare(ctx, node.Cid())
-	}
 }

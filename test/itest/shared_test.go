@@ -69,6 +69,8 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"FilesThroughBalancer", testFilesThroughBalancer},
 		{"FilesAreOneFileSystem", testFilesAreOneFileSystem},
 		{"RandomWritesToFiles", testRandomWritesToFiles},
+		{"CopyOfAbsentContentDelaysNoChange", testCopyOfAbsentContentDelaysNoChange},
+		{"ReadOfAbsentContentDelaysNoReader", testReadOfAbsentContentDelaysNoReader},
 		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
 		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
 		{"StoredRecordsApplyAtOnce", testStoredRecordsApplyAtOnce},

@@ -1,8 +1,9 @@
 package files
 
 import (
+	"cmp"
 	"context"
-	"sync/atomic"
+	"slices"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -10,14 +11,16 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// view is a snapshot of the tree that several readers share.
+// maxIdleViews bounds the views that wait for a reader of single paths. Only one waits for a reader
+// of whole directories, because it may be large.
+const maxIdleViews = 8
+
+// view is a snapshot of the tree, with the directories that its readers have visited. It has one
+// reader at a time, because mfs locks a directory while it waits for a block.
 type view struct {
 	cid    cid.Cid
 	root   *mfs.Root
 	cancel context.CancelFunc
-
-	// users counts the readers, plus one while the system offers the view to new readers.
-	users atomic.Int32
 }
 
 // Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
@@ -33,8 +36,8 @@ func (f *Files) Sync(ctx context.Context) error {
 // Read returns the tree that this peer has applied. The caller must not change it, and calls
 // release at the end. It fetches no more blocks once ctx has ended.
 //
-// Readers share a tree in memory. Those that read whole directories (whole is true) share a second
-// one, because they would slow down the others.
+// A later reader finds the visited directories in memory. Readers of whole directories (whole is
+// true) have views of their own.
 func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release func(), err error) {
 	s, err := f.systemOf(ctx)
 	if err != nil {
@@ -48,15 +51,10 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 	if err != nil {
 		return nil, nil, err
 	}
-	// A cancelled reader may still wait for a block and lock the directory, so later readers get a
-	// new view.
-	gone := context.AfterFunc(ctx, func() {
-		s.forget(v, whole)
-		v.release()
-	})
+	stop := context.AfterFunc(ctx, v.cancel)
 	return v.root, func() {
-		if gone() {
-			v.release()
+		if stop() {
+			s.keep(v, whole)
 		}
 	}, nil
 }
@@ -67,15 +65,12 @@ func (f *Files) Root() (cid.Cid, error) {
 	return now.Root, err
 }
 
-// viewOf returns the view of c and increments its reader count.
+// viewOf returns an idle view of c, or a new one.
 func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, error) {
-	s.viewMu.Lock()
-	defer s.viewMu.Unlock()
 	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	if v := s.views[whole]; v != nil && v.cid == c {
-		v.users.Add(1)
+	if v := s.takeIdle(c, whole); v != nil {
 		return v, nil
 	}
 	rootCtx, cancel := context.WithCancel(blocks.ForReader(s.ctx))
@@ -83,30 +78,38 @@ func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, 
 	root, err := s.openRoot(rootCtx, c, nil, detachedDAG{s.opts.Node.DAG, func(error) {}})
 	if err != nil {
 		cancel()
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), err)
 	}
-	v := &view{cid: c, root: root, cancel: cancel}
-	v.users.Store(2)
-	if old := s.views[whole]; old != nil {
-		old.release()
-	}
-	s.views[whole] = v
-	return v, nil
+	return &view{cid: c, root: root, cancel: cancel}, nil
 }
 
-// forget makes later readers open a new view.
-func (s *fileSystem) forget(v *view, whole bool) {
+// takeIdle returns the latest idle view of c, or nil. It closes the views of other trees.
+func (s *fileSystem) takeIdle(c cid.Cid, whole bool) *view {
 	s.viewMu.Lock()
 	defer s.viewMu.Unlock()
-	if s.views[whole] == v {
-		delete(s.views, whole)
-		v.release()
+	idle := slices.DeleteFunc(s.idleViews[whole], func(v *view) bool {
+		if v.cid != c {
+			v.cancel()
+		}
+		return v.cid != c
+	})
+	s.idleViews[whole] = idle
+	if len(idle) == 0 {
+		return nil
 	}
+	v := idle[len(idle)-1]
+	s.idleViews[whole] = slices.Delete(idle, len(idle)-1, len(idle))
+	return v
 }
 
-// release closes the view after its last user.
-func (v *view) release() {
-	if v.users.Add(-1) == 0 {
-		v.cancel()
+// keep offers a view to later readers, in place of the oldest one if there are enough.
+func (s *fileSystem) keep(v *view, whole bool) {
+	s.viewMu.Lock()
+	defer s.viewMu.Unlock()
+	idle := append(s.idleViews[whole], v)
+	if len(idle) > maxIdleViews || whole && len(idle) > 1 {
+		idle[0].cancel()
+		idle = slices.Delete(idle, 0, 1)
 	}
+	s.idleViews[whole] = idle
 }

@@ -4,53 +4,76 @@ import (
 	"context"
 	"testing"
 
+	"github.com/ipfs/boxo/mfs"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// Readers share a view, which stays open for its last reader after the tree has changed.
-func TestViewOutlivesItsTree(t *testing.T) {
+func TestViewHasOneReaderAtATime(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	testkit.Must(t, r.put(ctx, "a", "one"))
-	first, releaseFirst, err := r.Read(ctx, false)
-	testkit.Must(t, err)
-	second, releaseSecond, err := r.Read(ctx, false)
-	testkit.Must(t, err)
-	if first != second {
-		t.Error("two readers of one tree have different views")
+	read := func() (*mfs.Root, func()) {
+		root, release, err := r.Read(ctx, false)
+		testkit.Must(t, err)
+		return root, release
 	}
-	closed, old := 0, r.system("").views[false]
-	old.cancel = func() { closed++ }
-
-	testkit.Must(t, r.put(ctx, "b", "two"))
-	next, releaseNext, err := r.Read(ctx, false)
-	testkit.Must(t, err)
-	defer releaseNext()
-	if _, err := next.GetDirectory().Child("b"); err != nil {
-		t.Errorf("a new reader misses the change: %v", err)
+	testkit.Must(t, r.put(ctx, "a", "one"))
+	first, releaseFirst := read()
+	second, releaseSecond := read()
+	if first == second {
+		t.Error("two readers have one view")
 	}
 	releaseFirst()
 	releaseFirst() // a second call has no effect
-	if closed != 0 {
-		t.Error("the view was closed before its last reader had finished")
+	third, releaseThird := read()
+	if other, _ := read(); third != first || other == first {
+		t.Error("exactly one reader must get the idle view")
 	}
-	if releaseSecond(); closed != 1 {
-		t.Errorf("the view was closed %d times, want once", closed)
+	releaseThird()
+	closed := 0
+	r.system("").idleViews[false][0].cancel = func() { closed++ }
+
+	testkit.Must(t, r.put(ctx, "b", "two"))
+	next, _ := read()
+	if _, err := next.GetDirectory().Child("b"); err != nil {
+		t.Errorf("a new reader misses the change: %v", err)
+	}
+	if _, err := second.GetDirectory().Child("a"); err != nil {
+		t.Errorf("a view has not outlived its tree: %v", err)
+	}
+	if closed != 1 {
+		t.Errorf("the idle view of the earlier tree was closed %d times, want once", closed)
+	}
+	releaseSecond()
+}
+
+func TestIdleViewsAreBounded(t *testing.T) {
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	for whole, want := range map[bool]int{false: maxIdleViews, true: 1} {
+		var releases []func()
+		for range 2 * maxIdleViews {
+			_, release, err := r.Read(ctx, whole)
+			testkit.Must(t, err)
+			releases = append(releases, release)
+		}
+		for _, release := range releases {
+			release()
+		}
+		if got := len(r.system("").idleViews[whole]); got != want {
+			t.Errorf("whole %t: %d views are idle, want %d", whole, got, want)
+		}
 	}
 }
 
-// A cancelled reader may still lock its view, so the view is closed and replaced.
+// A cancelled reader may wait for a block, so its view is closed and replaced.
 func TestCancelledReaderRetiresItsView(t *testing.T) {
 	r := newRig(t)
 	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	defer cancel()
 	old, release, err := r.Read(ctx, false)
 	testkit.Must(t, err)
-	defer release()
-	closed := make(chan struct{})
-	r.system("").views[false].cancel = func() { close(closed) }
 	cancel()
-	<-closed
+	release()
 	next, releaseNext, err := r.Read(consensus.AsOperator(t.Context()), false)
 	testkit.Must(t, err)
 	defer releaseNext()

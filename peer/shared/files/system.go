@@ -24,8 +24,8 @@ type fileSystem struct {
 	mu     sync.Mutex
 	writer *writer // this peer's changes; nil if there are none or they are obsolete
 
-	viewMu sync.Mutex
-	views  map[bool]*view // the latest ones, for partial and for full reads
+	viewMu    sync.Mutex
+	idleViews map[bool][]*view // for partial and for full reads
 
 	held      *heldTree
 	gcWaiting atomic.Bool // a collection waits for this peer to catch up
@@ -52,7 +52,8 @@ func (f *Files) system(id string) *fileSystem {
 	defer f.systemsMu.Unlock()
 	if f.systems[id] == nil {
 		f.systems[id] = &fileSystem{Files: f, id: id, opLock: make(chan struct{}, 1),
-			views: make(map[bool]*view), held: newHeldTree(f.opts.Node.Repo.Datastore(), id)}
+			idleViews: make(map[bool][]*view),
+			held:      newHeldTree(f.opts.Node.Repo.Datastore(), id)}
 	}
 	return f.systems[id]
 }

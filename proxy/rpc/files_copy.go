@@ -1,0 +1,92 @@
+package rpc
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	gopath "path"
+	"strings"
+
+	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
+	cmds "github.com/ipfs/go-ipfs-cmds"
+	"github.com/ipfs/kubo/core/coreapi"
+	"github.com/ipfs/kubo/core/coreiface/options"
+)
+
+// withFetchedSource makes files/cp resolve and fetch a source outside the files before the
+// operation begins, so that no other change waits for that. Kubo's command then gets a local block.
+func (a *filesAPI) withFetchedSource(r *http.Request) *http.Request {
+	if commandOf(r) != "files/cp" {
+		return r
+	}
+	return withWrapper(r, func(run cmds.Function) cmds.Function {
+		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+			source, outside := contentPath(req.Arguments[0])
+			if !outside {
+				return run(req, res, env)
+			}
+			target := req.Arguments[1]
+			if !gopath.IsAbs(target) { // kubo refuses it before it looks for the source
+				return run(req, res, env)
+			}
+			found, err := a.fetchSource(req.Context, source, isOffline(r))
+			if err != nil {
+				return fmt.Errorf("cp: cannot get node from path %s: %w", source, err)
+			}
+			req.Arguments = []string{path.FromCid(found).String(), targetOf(source.String(), target)}
+			return run(req, res, env)
+		}
+	})
+}
+
+// contentPath reads the source of a copy as kubo does. outside is false for a path in the files.
+func contentPath(source string) (p path.Path, outside bool) {
+	if p, err := path.NewPathFromURI(source); err == nil {
+		source = p.String()
+	} else if !gopath.IsAbs(source) {
+		return nil, false
+	}
+	p, err := path.NewPath(gopath.Clean(source))
+	return p, err == nil
+}
+
+// targetOf returns the path that a move or a copy creates. In a folder, the source keeps its name.
+func targetOf(source, target string) string {
+	if strings.HasSuffix(target, "/") || gopath.Clean(target) == "/" {
+		return gopath.Join(target, gopath.Base(gopath.Clean(source)))
+	}
+	return gopath.Clean(target)
+}
+
+// fetchSource stores the block at a path, and protects the content until the request ends. The
+// context keeps an offline request from searching for blocks.
+func (a *filesAPI) fetchSource(ctx context.Context, p path.Path, offline bool) (cid.Cid, error) {
+	immutable, err := path.NewImmutablePath(p)
+	if err != nil {
+		if immutable, err = a.resolveName(ctx, p, offline); err != nil {
+			return cid.Undef, err
+		}
+	}
+	api, err := coreapi.NewCoreAPI(a.node)
+	if err != nil {
+		return cid.Undef, err
+	}
+	atEnd(ctx, a.files.Hold(ctx, immutable.RootCid()))
+	node, err := api.ResolveNode(ctx, immutable)
+	if err != nil {
+		return cid.Undef, err
+	}
+	a.files.Prepare(ctx, node.Cid())
+	return node.Cid(), nil
+}
+
+// resolveName resolves a path below /ipns.
+func (a *filesAPI) resolveName(ctx context.Context, p path.Path,
+	offline bool) (resolved path.ImmutablePath, err error) {
+	api, err := coreapi.NewCoreAPI(a.node, options.Api.Offline(offline))
+	if err == nil {
+		resolved, _, err = api.ResolvePath(ctx, p)
+	}
+	return resolved, err
+}
