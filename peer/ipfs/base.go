@@ -13,7 +13,8 @@ import (
 )
 
 // A new version of a website shares most of its blocks with the one before. If the node pins that
-// one, it is the base of the new pin, and a fetch visits only the blocks that differ.
+// one, it is the base of the new pin, and a fetch visits only the blocks that differ. A pin that the
+// new one links to is a base too, such as the previous entry of a log.
 //
 // The skipped blocks count as unused, so only the base protects them. The new pin therefore enters
 // the table only while the base is still there. A collection reads the table at one instant, and
@@ -42,16 +43,64 @@ func (p *LocalPins) Base(ctx context.Context, wanted clusterapi.Pin,
 	return previous, nil
 }
 
-// PinOnto is PinLocally after FetchOnto. The caller holds the lock of the base too.
-func (p *LocalPins) PinOnto(ctx context.Context, wanted clusterapi.Pin, base clusterapi.Cid) error {
-	still, err := p.Base(ctx, wanted, base)
-	if err != nil {
-		return err
-	}
-	if still != base {
-		return ErrBaseGone
+// PinOnto is PinLocally after FetchOnto. The caller holds the locks of the bases too.
+func (p *LocalPins) PinOnto(ctx context.Context, wanted clusterapi.Pin,
+	bases ...clusterapi.Cid) error {
+	for _, base := range bases {
+		still, err := p.Base(ctx, wanted, base)
+		if err != nil {
+			return err
+		}
+		if still != base {
+			return ErrBaseGone
+		}
 	}
 	return p.PinLocally(ctx, wanted)
+}
+
+// maxLinkedBases bounds the linked pins that one fetch skips, because each needs a lock and a
+// second check.
+const maxLinkedBases = 64
+
+// LinkedBases collects the local pins that a fetch has met and skipped. The caller passes them to
+// PinOnto. The zero value is ready for one fetch.
+type LinkedBases struct {
+	// Accept, unless it is nil, must agree to each base.
+	Accept func(context.Context, clusterapi.Cid) (bool, error)
+
+	mu    sync.Mutex
+	found []clusterapi.Cid
+}
+
+// Found returns the bases, after the fetch has ended.
+func (l *LinkedBases) Found() []clusterapi.Cid { return l.found }
+
+// skip reports whether the fetch of a pin may skip c and all blocks below it, and notes c if so.
+func (l *LinkedBases) skip(ctx context.Context, p *LocalPins, wanted clusterapi.Pin,
+	c cid.Cid) (bool, error) {
+	// Few blocks are pins, and this lookup costs much less than Base.
+	if status, err := p.Status(ctx, c); status != clusterapi.IPFSPinStatusRecursive || l.isFull() {
+		return false, err
+	}
+	base, err := p.Base(ctx, wanted, clusterapi.NewCid(c))
+	if !base.Defined() {
+		return false, err
+	}
+	if l.Accept != nil {
+		if accepted, err := l.Accept(ctx, base); !accepted || err != nil {
+			return false, err
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.found = append(l.found, base)
+	return true, nil
+}
+
+func (l *LinkedBases) isFull() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.found) >= maxLinkedBases
 }
 
 // baseDiff finds blocks of a base during a walk over a new DAG, and marks them as visited. For

@@ -1,47 +1,66 @@
 package ipfs
 
 import (
+	"context"
+	"math"
 	"slices"
 	"strings"
 	"sync"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	"golang.org/x/sync/semaphore"
+)
+
+// The weights with which a lock is taken.
+const (
+	sharedLock    int64 = 1
+	exclusiveLock int64 = math.MaxInt32
 )
 
 // cidLocks has a lock for each CID. CIDs never share one, because it is held throughout a commit.
+// Callers get a lock in the order of their arrival.
 type cidLocks struct {
 	mu   sync.Mutex
-	held map[cid.Cid]chan struct{} // closed on release
+	held map[cid.Cid]cidLock
 }
 
-// try takes the lock of c and returns nil, or returns the channel of its holder.
-func (l *cidLocks) try(c cid.Cid) (released <-chan struct{}) {
+type cidLock struct {
+	*semaphore.Weighted
+	users int // the callers that hold it or wait for it
+}
+
+func (l *cidLocks) acquire(c cid.Cid, weight int64) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if other, ok := l.held[c]; ok {
-		return other
-	}
 	if l.held == nil {
-		l.held = make(map[cid.Cid]chan struct{})
+		l.held = make(map[cid.Cid]cidLock)
 	}
-	l.held[c] = make(chan struct{})
-	return nil
+	lock, found := l.held[c]
+	if !found {
+		lock.Weighted = semaphore.NewWeighted(exclusiveLock)
+	}
+	lock.users++
+	l.held[c] = lock
+	l.mu.Unlock()
+	_ = lock.Acquire(context.Background(), weight) // fails only when its context ends
 }
 
-func (l *cidLocks) release(c cid.Cid) {
+func (l *cidLocks) release(c cid.Cid, weight int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	close(l.held[c])
-	delete(l.held, c)
+	lock := l.held[c]
+	lock.Release(weight)
+	if lock.users--; lock.users == 0 {
+		delete(l.held, c)
+	} else {
+		l.held[c] = lock
+	}
 }
 
 // Lock locks the local pin of c.
 func (p *LocalPins) Lock(c cid.Cid) (unlock func()) {
-	for released := p.locks.try(c); released != nil; released = p.locks.try(c) {
-		<-released
-	}
-	return func() { p.locks.release(c) }
+	p.locks.acquire(c, exclusiveLock)
+	return func() { p.locks.release(c, exclusiveLock) }
 }
 
 // HasLockedCids reports whether any local pin is locked.
@@ -51,19 +70,32 @@ func (p *LocalPins) HasLockedCids() bool {
 	return len(p.locks.held) > 0
 }
 
-// LockAll is like Lock, for several CIDs. It takes the locks in a fixed order, and skips
-// undefined CIDs.
-func (p *LocalPins) LockAll(cids []clusterapi.Cid) (unlock func()) {
-	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b clusterapi.Cid) int {
-		return strings.Compare(a.KeyString(), b.KeyString())
-	}))
-	cids = slices.DeleteFunc(cids, func(c clusterapi.Cid) bool { return !c.Defined() })
+// LockAll is like Lock, for several CIDs. It also keeps the local pins of bases from changing, but
+// shares their locks, so that writes with a common base do not wait for each other. It takes the
+// locks in a fixed order, and skips undefined CIDs.
+func (p *LocalPins) LockAll(cids []clusterapi.Cid, bases ...clusterapi.Cid) (unlock func()) {
+	type request struct {
+		cid    cid.Cid
+		weight int64
+	}
+	all := make([]request, 0, len(cids)+len(bases))
 	for _, c := range cids {
-		p.Lock(c.Cid)
+		all = append(all, request{c.Cid, exclusiveLock})
+	}
+	for _, c := range bases {
+		all = append(all, request{c.Cid, sharedLock})
+	}
+	all = slices.DeleteFunc(all, func(r request) bool { return !r.cid.Defined() })
+	slices.SortStableFunc(all, func(a, b request) int { // an exclusive request stays first
+		return strings.Compare(a.cid.KeyString(), b.cid.KeyString())
+	})
+	all = slices.CompactFunc(all, func(a, b request) bool { return a.cid == b.cid })
+	for _, r := range all {
+		p.locks.acquire(r.cid, r.weight)
 	}
 	return func() {
-		for _, c := range cids {
-			p.locks.release(c.Cid)
+		for _, r := range all {
+			p.locks.release(r.cid, r.weight)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package ipfs
 
 import (
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -33,6 +34,34 @@ func TestLocksOfCIDs(t *testing.T) {
 		unlock()
 		if waiting.Wait(); entered != 2 || len(p.locks.held) != 0 {
 			t.Errorf("%d callers got the lock, want 2; %d locks are left", entered, len(p.locks.held))
+		}
+	})
+}
+
+func TestWritesShareTheLockOfABase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p LocalPins
+		named := func(name string) []clusterapi.Cid {
+			return []clusterapi.Cid{clusterapi.NewCid(block.NewBlock([]byte(name)).Cid())}
+		}
+		var order []string
+		var waiting sync.WaitGroup
+		enter := func(name string, bases ...clusterapi.Cid) {
+			waiting.Go(func() {
+				defer p.LockAll(named(name), bases...)()
+				order = append(order, name)
+			})
+			synctest.Wait()
+		}
+		unlock := p.LockAll(named("first"), named("base")...)
+		enter("second", named("base")...)
+		enter("base", named("base")...) // a change of the base waits, and later writes wait for it
+		enter("third", named("base")...)
+		order = append(order, "first")
+		unlock()
+		waiting.Wait()
+		if got := strings.Join(order, " "); got != "second first base third" || p.HasLockedCids() {
+			t.Errorf("the order is %q; locks are left: %t", got, p.HasLockedCids())
 		}
 	})
 }

@@ -45,6 +45,8 @@ type countedFetch struct {
 	base     *baseDiff // may be nil
 	progress *merkledag.ProgressTracker
 	client   *merkledag.ProgressTracker // of a command; may be nil
+	// skip reports whether a block is the root of a base. It may be nil.
+	skip func(context.Context, cid.Cid) (bool, error)
 
 	local     blockstore.Blockstore
 	onMissing func()        // may be nil
@@ -66,6 +68,11 @@ func (f *countedFetch) visit(ctx context.Context, c cid.Cid,
 		if size, err := f.store.Stored(c.Hash()); err == nil {
 			f.count(size)
 			return nil, size, nil
+		}
+	}
+	if f.skip != nil && c.Type() != cid.Raw {
+		if skipped, err := f.skip(ctx, c); skipped || err != nil {
+			return nil, 0, err
 		}
 	}
 	if !f.missed.Load() && f.isMissing(ctx, c) && !f.missed.Swap(true) && f.onMissing != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/internal/loops"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -134,7 +135,7 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	relief := &m.store.Waiters
 	full := relief.Open()
 	defer relief.Close()
-	atOnce := make(chan struct{}, 1)
+	atOnce, compared := make(chan struct{}, 1), make(chan struct{}, 1)
 	atOnce <- struct{}{}
 	tasks := []maintenanceTask{
 		{"collect garbage", loops.Long, checkEvery, full, func(ctx context.Context) error {
@@ -148,7 +149,7 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 		}},
 		{"check the copies after a loss", loops.Long, checkEvery, atOnce,
 			func(ctx context.Context) error { return m.checkCopies(ctx, u.CheckFiles) }},
-		{"check the pins after a new index", loops.Long, checkEvery, nil,
+		{"check the pins after a new index", loops.Long, checkEvery, compared,
 			func(ctx context.Context) error { return m.CheckPins(ctx, u.DropUnwanted) }},
 		{"repair blocks", loops.Long, checkEvery, nil, m.repair},
 		{"merge small packs", loops.Long, checkEvery, nil, m.store.Merge},
@@ -163,8 +164,24 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	for _, t := range tasks {
 		running.Go(func() { m.every(ctx, t) })
 	}
+	if m.awaitComparison(ctx) {
+		compared <- struct{}{}
+	}
 	running.Wait()
 	return nil
+}
+
+// awaitComparison reports whether the local pins are compared with the pinset before the first
+// regular check. A new store is then checked at once, because it has no bases until then.
+func (m *packMaintainer) awaitComparison(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, checkEvery)
+	defer cancel()
+	for m.pins.mayCollect() != nil {
+		if !syncs.Sleep(ctx, 50*time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }
 
 // maintenanceTask is one loop of Serve.

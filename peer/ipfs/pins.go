@@ -155,6 +155,9 @@ func (p *LocalPins) IsSingleStoredBlock(ctx context.Context, wanted clusterapi.P
 type FetchOptions struct {
 	// Base comes from [LocalPins.Base]. The fetch skips the blocks that it finds there.
 	Base clusterapi.Cid
+	// Linked lets the fetch skip the local pins that it meets. It skips none for an Inspector, or for
+	// a command that counts the blocks.
+	Linked *LinkedBases
 	// Progress counts the blocks, and may be read meanwhile.
 	Progress *merkledag.ProgressTracker
 	// Watch is called several times a second with the time since the last new block. An error aborts
@@ -241,6 +244,11 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 	f := &countedFetch{session: session, store: p.store, progress: o.Progress, client: trackerOf(ctx),
 		base:  newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid),
 		local: p.node.Blockstore, onMissing: o.OnMissing, workers: make(chan struct{}, fetchWorkers)}
+	if o.Linked != nil && o.Inspector == nil && f.client == nil {
+		f.skip = func(ctx context.Context, c cid.Cid) (bool, error) {
+			return o.Linked.skip(ctx, p, pin, c)
+		}
+	}
 	links, err := f.follow(ctx, root)
 	if err != nil {
 		return err

@@ -65,6 +65,10 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 		return e, err
 	}
 	request := a.holderRequestFor(e, max(0, copies.Min), wanted.Allocations)
+	if w.appendsTo.cid.Defined() && !e.Pin.Defined() {
+		e.Previous = w.appendsTo.cid
+		request.Prefer = slices.Concat(w.appendsTo.holders, request.Prefer)
+	}
 	if w.upload != nil {
 		request.Prefer = slices.Concat(request.Prefer, w.upload.Holders())
 	}

@@ -36,8 +36,8 @@ type gatherer struct {
 // gatheredPin is a pin that a write is about to commit. This peer or a spill target has all its
 // blocks.
 type gatheredPin struct {
-	pin  clusterapi.Pin
-	base clusterapi.Cid // the local pin whose blocks the fetch has skipped; may be undefined
+	pin   clusterapi.Pin
+	bases []clusterapi.Cid // the local pins whose blocks the fetch has skipped
 
 	spillTarget peer.ID    // the member that has the blocks; empty if this peer has them
 	size        spill.Size // the content's size, as measured by the spill target
@@ -185,16 +185,16 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 	for c, g := range all {
 		if g.spillTarget == "" {
 			here = append(here, c)
-			bases = append(bases, g.base)
+			bases = append(bases, g.bases...)
 		}
 	}
 	// Lock the CIDs, so that their local pins are not removed before this peer applies the commit.
-	defer ga.node.LockAll(slices.Concat(here, bases))()
+	defer ga.node.LockAll(here, bases...)()
 	for _, c := range here {
-		if err := ga.checkBaseInPinset(ctx, all[c].base); err != nil {
+		if err := ga.checkBasesInPinset(ctx, all[c].bases...); err != nil {
 			return err
 		}
-		if err := ga.pinOnto(ctx, all[c].pin, all[c].base); err != nil {
+		if err := ga.pinOnto(ctx, all[c].pin, all[c].bases); err != nil {
 			return err
 		}
 		defer func() {
@@ -207,23 +207,21 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 }
 
 // pinOnto adds a local pin, but never turns a recursive one into a direct one. The caller holds the
-// locks of both CIDs.
-func (ga *gatherer) pinOnto(ctx context.Context, pin clusterapi.Pin, base clusterapi.Cid) error {
+// locks of all its CIDs.
+func (ga *gatherer) pinOnto(ctx context.Context, pin clusterapi.Pin, bases []clusterapi.Cid) error {
 	if pin.MaxDepth == 0 {
 		status, err := ga.node.Status(ctx, pin.Cid.Cid)
 		if err != nil || status == clusterapi.IPFSPinStatusRecursive {
 			return err
 		}
 	}
-	return ga.node.PinOnto(ctx, pin, base)
+	return ga.node.PinOnto(ctx, pin, bases...)
 }
 
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
-// quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
-// block. The caller protects the pin's root with a hold.
+// quota is exceeded. The caller protects the pin's root with a hold.
 func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
-	base clusterapi.Cid,
-	checkIdle func(time.Duration) error) error {
+	o ipfs.FetchOptions) error {
 	whole, err := ga.node.Has(ctx, pin)
 	// A raw CID is a single block, which needs no fetch session.
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw {
@@ -232,16 +230,19 @@ func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin
 	if whole || err != nil {
 		return err
 	}
-	progress := new(merkledag.ProgressTracker)
-	watch := func(idle time.Duration) error {
-		fetched := progress.ProgressStat().Bytes
+	checkIdle := o.Watch
+	if checkIdle == nil {
+		checkIdle = ipfs.GiveUpWhenStalled
+	}
+	o.Progress = new(merkledag.ProgressTracker)
+	o.Watch = func(idle time.Duration) error {
+		fetched := o.Progress.ProgressStat().Bytes
 		if err := ga.state.Quotas.CheckSize(payer, fetched); err != nil {
 			return err
 		}
 		return checkIdle(idle)
 	}
-	return ga.node.FetchOnto(ctx, pin,
-		ipfs.FetchOptions{Base: base, Progress: progress, Watch: watch})
+	return ga.node.FetchOnto(ctx, pin, o)
 }
 
 // hasDAG reports whether this peer has all blocks below a CID.

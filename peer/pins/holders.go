@@ -96,7 +96,8 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 	}
 	growing := slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
 		// A holder of the earlier version has most blocks already.
-		return e.Family != "" && slices.Contains(request.Prefer, id)
+		return e.Family != "" && slices.Contains(request.Prefer, id) ||
+			slices.Contains(w.appendsTo.holders, id)
 	})
 	a.reserve(gathered.takeUnreserved(growing), e.Bytes)
 	e.Pin.Allocations = step.Apply(pin.Holders)
@@ -242,7 +243,7 @@ func (a *Allocator) estimateSize(ctx context.Context, w Write, pin clusterapi.Pi
 	if size, measured := w.gathered.spilledSize(pin); measured {
 		return max(1, size.Bytes), nil
 	}
-	return a.node.EstimateSize(ctx, pin)
+	return a.node.EstimateSizeWith(ctx, pin, sizesIn(a.local))
 }
 
 // needsSize reports whether an entry has no size, or the size of the earlier pin's other mode.

@@ -65,7 +65,14 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi
 		}
 		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
 	}
-	return p.pinContent(ctx, writeOf(ctx), wanted, stored, p.keepOptions(wanted.Cid, mode, name))
+	w := writeOf(ctx)
+	if !stored && wanted.MaxDepth != 0 {
+		if w.appendsTo, err = p.previousEntry(ctx, c); err != nil {
+			return nil, fmt.Errorf("read the pins that %s links to: %w", c, err)
+		}
+		wanted.PinUpdate = w.appendsTo.cid
+	}
+	return p.pinContent(ctx, w, wanted, stored, p.keepOptions(wanted.Cid, mode, name))
 }
 
 // pinContent gathers the content of the wanted pin, and commits the claim that decide returns. See

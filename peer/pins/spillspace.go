@@ -70,13 +70,13 @@ func (s *spillSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	if err != nil {
 		return size, err
 	}
-	err = s.gatherer.fetchMissing(ctx, consensus.OwnerOf(ctx), pin, base,
-		func(idle time.Duration) error {
+	err = s.gatherer.fetchMissing(ctx, consensus.OwnerOf(ctx), pin, ipfs.FetchOptions{Base: base,
+		Watch: func(idle time.Duration) error {
 			if idleTimeout > 0 && idle > idleTimeout {
 				return ipfs.ErrNoProgress
 			}
 			return ipfs.GiveUpWhenStalled(idle)
-		})
+		}})
 	if err != nil {
 		return size, err
 	}
@@ -88,7 +88,7 @@ func (s *spillSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	if err := ctx.Err(); err != nil {
 		return spill.Size{}, err
 	}
-	s.held = append(s.held, gatheredPin{pin: pin, base: base})
+	s.held = append(s.held, gatheredPin{pin: pin, bases: []clusterapi.Cid{base}})
 	s.releases = append(s.releases, release)
 	return size, nil
 }
@@ -103,7 +103,7 @@ func (s *spillSpace) measure(ctx context.Context, pin clusterapi.Pin,
 		size.Estimated = err == nil && still == base
 	}
 	if size.Estimated {
-		size.Bytes, err = node.EstimateSize(ctx, pin)
+		size.Bytes, err = node.EstimateSizeWith(ctx, pin, sizesIn(s.gatherer.state.Local()))
 		whole = size.Bytes > 0
 	} else {
 		size.Bytes, whole, err = node.Size(ctx, pin, 0)
@@ -135,7 +135,7 @@ func (s *spillSpace) End(ctx context.Context, settled bool) {
 		outcome = nil
 	}
 	for _, g := range s.held {
-		if err := s.pinLocally(ctx, g.pin, g.base); err != nil {
+		if err := s.pinLocally(ctx, g.pin, g.bases); err != nil {
 			// The blocks have no local pin, so protect them as an in-doubt pin.
 			outcome = consensus.ErrUnknownOutcome
 		}
@@ -155,12 +155,12 @@ func (s *spillSpace) knowsOutcome(ctx context.Context) bool {
 
 // pinLocally adds a local pin. It never turns a recursive one into a direct one.
 func (s *spillSpace) pinLocally(ctx context.Context, pin clusterapi.Pin,
-	base clusterapi.Cid) error {
+	bases []clusterapi.Cid) error {
 	node := s.gatherer.node
-	defer node.LockAll([]clusterapi.Cid{pin.Cid, base})()
+	defer node.LockAll([]clusterapi.Cid{pin.Cid}, bases...)()
 	status, err := node.Status(ctx, pin.Cid.Cid)
 	if err != nil || status == clusterapi.IPFSPinStatusRecursive {
 		return err
 	}
-	return node.PinOnto(ctx, pin, base)
+	return node.PinOnto(ctx, pin, bases...)
 }

@@ -19,18 +19,21 @@ import (
 // fetchVersion fetches the missing blocks of a pin. If only other members hold the earlier version,
 // one of them fetches the blocks instead, and becomes the spill target. A pin with origins is
 // always fetched here, because a spill target would not dial them.
-func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err error) {
-	g.base, err = ga.baseOf(ctx, g.pin)
+func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) error {
+	base, err := ga.baseOf(ctx, g.pin)
 	if err != nil {
 		return err
 	}
 	payer := w.options.PayerFor(ctx)
-	if !g.base.Defined() && w.spiller != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
+	if !base.Defined() && w.spiller != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
 		if spilled, err := ga.spillToEarlierHolder(ctx, payer, w.spiller, g); spilled || err != nil {
 			return err
 		}
 	}
-	return ga.fetchMissing(ctx, payer, g.pin, g.base, ipfs.GiveUpWhenStalled)
+	linked := &ipfs.LinkedBases{Accept: ga.state.Local().Has}
+	err = ga.fetchMissing(ctx, payer, g.pin, ipfs.FetchOptions{Base: base, Linked: linked})
+	g.bases = append(linked.Found(), base)
+	return err
 }
 
 // spillToEarlierHolder makes a holder of the earlier version the spill target of a pin, unless this
@@ -58,8 +61,7 @@ func (ga *gatherer) spillToEarlierHolder(ctx context.Context, payer consensus.Ow
 	// Fetch the root block here first, so that only one member searches for unavailable content.
 	root := g.pin
 	root.MaxDepth = 0
-	if err := ga.fetchMissing(ctx, payer, root, clusterapi.CidUndef,
-		ipfs.GiveUpWhenStalled); err != nil {
+	if err := ga.fetchMissing(ctx, payer, root, ipfs.FetchOptions{}); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID
@@ -79,7 +81,7 @@ func (ga *gatherer) spillToEarlierHolder(ctx context.Context, payer consensus.Ow
 // baseOf returns the base for the fetch of a pin, or the undefined CID. The base must stay in the
 // pinset until the pin is committed, because `block rm` spares only the blocks of committed pins.
 func (ga *gatherer) baseOf(ctx context.Context, pin clusterapi.Pin) (clusterapi.Cid, error) {
-	switch err := ga.checkBaseInPinset(ctx, pin.PinUpdate); {
+	switch err := ga.checkBasesInPinset(ctx, pin.PinUpdate); {
 	case !pin.PinUpdate.Defined() || errors.Is(err, ipfs.ErrBaseGone):
 		return clusterapi.CidUndef, nil
 	case err != nil:
@@ -88,14 +90,17 @@ func (ga *gatherer) baseOf(ctx context.Context, pin clusterapi.Pin) (clusterapi.
 	return ga.node.Base(ctx, pin, pin.PinUpdate)
 }
 
-// checkBaseInPinset returns ipfs.ErrBaseGone if a base is defined, but is not pinned.
-func (ga *gatherer) checkBaseInPinset(ctx context.Context, base clusterapi.Cid) error {
-	if !base.Defined() {
-		return nil
+// checkBasesInPinset returns ipfs.ErrBaseGone if a base is defined, but is not pinned.
+func (ga *gatherer) checkBasesInPinset(ctx context.Context, bases ...clusterapi.Cid) error {
+	for _, base := range bases {
+		if !base.Defined() {
+			continue
+		}
+		if listed, err := ga.state.Local().Has(ctx, base); err != nil {
+			return err
+		} else if !listed {
+			return ipfs.ErrBaseGone
+		}
 	}
-	listed, err := ga.state.Local().Has(ctx, base)
-	if err == nil && !listed {
-		return ipfs.ErrBaseGone
-	}
-	return err
+	return nil
 }

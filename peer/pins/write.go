@@ -57,6 +57,8 @@ type Write struct {
 	// gathered has the pins that are being committed. It is set only in the copy that commitContent
 	// passes to its callback, and only if the write has a spiller.
 	gathered gatheredPins
+	// appendsTo is the previous entry of the log that the write's pin extends; zero: none.
+	appendsTo logEntry
 	// restoring makes the write accept fewer holders than a claim asks for. Package mover adds the
 	// missing holders later.
 	restoring bool

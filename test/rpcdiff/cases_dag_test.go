@@ -86,6 +86,16 @@ func dagCases() []testCase {
 			rpc("dag/put", "allow-big-block=true").with(content(`"` + strings.Repeat("x", 3<<20) +
 				`"`)).named("big"),
 		}},
+		{"dag put at the end of a log", []step{
+			rpc("dag/put", "pin=true").with(content(`"`+strings.Repeat("log", 6000)+`"`)).capture("a",
+				`"/":"(\w+)"`),
+			rpc("dag/put", "pin=true").with(content(`{"previous":{"/":"$a"}}`)).capture("b",
+				`"/":"(\w+)"`).named("second"),
+			rpc("dag/put").with(content(`{"previous":{"/":"$b"}}`)).capture("c", `"/":"(\w+)"`).named(
+				"third"), rpc("pin/add", "arg=$c"),
+			rpc("pin/rm", "arg=$a", "arg=$b"), rpc("repo/gc", "quiet=true").omit("body"),
+			rpc("dag/stat", "arg=$c", "progress=false", "offline=true"), rpc("pin/ls", "arg=$a"),
+		}},
 		{"dag put above an absent block", []step{
 			rpc("dag/put", "pin=true", "timeout=1s").with(content(`{"dag":"above","below":{"/":"` +
 				absentCID + `"}}`)),

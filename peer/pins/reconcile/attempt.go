@@ -122,10 +122,10 @@ type attempt struct {
 	lane    *searchLane    // nil: the attempt asks only the members
 	release func()         // frees the slot; may be called twice
 	fetched clusterapi.Pin // the pin whose blocks are all here; undefined before a fetch
-	base    clusterapi.Cid // the local pin whose blocks that fetch has skipped; may be undefined
 	next    cid.Cid        // the version that has replaced this removed one; may be undefined
 
-	extended bool // the search for a block has run beyond its short timeout
+	bases    []clusterapi.Cid // the local pins whose blocks the fetch has skipped
+	extended bool             // the search for a block has run beyond its short timeout
 }
 
 func (a *attempt) run(ctx context.Context) error {
@@ -147,7 +147,7 @@ func (a *attempt) run(ctx context.Context) error {
 
 // decide pins or unpins to match the pinset. If blocks are missing, it returns the pin to fetch.
 func (a *attempt) decide(ctx context.Context) (missing clusterapi.Pin, err error) {
-	defer a.pins.LockAll([]clusterapi.Cid{clusterapi.NewCid(a.cid), a.base})()
+	defer a.pins.LockAll([]clusterapi.Cid{clusterapi.NewCid(a.cid)}, a.bases...)()
 	pin, wanted, err := a.wanted(ctx, a.cid)
 	if err != nil {
 		return clusterapi.Pin{}, err
@@ -180,7 +180,7 @@ func (a *attempt) pinIfWhole(ctx context.Context,
 		a.fetched = clusterapi.Pin{}
 	}
 	if a.fetched.Defined() && a.fetched.MaxDepth == pin.MaxDepth {
-		err := a.pins.PinOnto(ctx, pin, a.base)
+		err := a.pins.PinOnto(ctx, pin, a.bases...)
 		if !errors.Is(err, ipfs.ErrBaseGone) {
 			return clusterapi.Pin{}, err
 		}

@@ -105,19 +105,19 @@ func (a *attempt) othersWait() bool {
 }
 
 // fetchRest fetches the missing blocks of a pin whose root is here.
-func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error) {
-	a.fetched = clusterapi.Pin{}
+func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) error {
+	a.fetched, a.bases = clusterapi.Pin{}, nil
 	if a.lane != nil {
 		if err := a.beginDownload(ctx, pin); err != nil {
 			return err
 		}
 		defer a.release()
 	}
-	a.base, err = a.baseOf(ctx, pin)
+	base, err := a.baseOf(ctx, pin)
 	if err != nil {
 		return err
 	}
-	parked := false
+	linked, parked := new(ipfs.LinkedBases), false
 	watch := func(idle time.Duration) error {
 		if idle >= parkAfter && !parked {
 			if parked = a.park(); !parked {
@@ -127,12 +127,12 @@ func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error)
 		return a.checkFetch(ctx, idle)
 	}
 	err = a.runFetch(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{Sharing: a.sharing(pin),
-		Base: a.base, OnMissing: func() { a.markIncomplete(a.cid) }, Watch: watch})
+		Base: base, Linked: linked, OnMissing: func() { a.markIncomplete(a.cid) }, Watch: watch})
 	if parked && a.lane == nil {
 		<-a.parked
 	}
 	if err == nil {
-		a.fetched = pin
+		a.fetched, a.bases = pin, append(linked.Found(), base)
 	}
 	return err
 }

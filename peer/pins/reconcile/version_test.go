@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
@@ -70,4 +71,32 @@ func TestHolderFetchesAllIfTheEarlierVersionGoes(t *testing.T) {
 	g.supply(second.right)
 	g.supply(second.left)
 	g.awaitLocal(second.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
+}
+
+// The log's first entry is removed, so a fetch that visits it waits.
+func TestHolderSkipsALinkedPinWhileItStays(t *testing.T) {
+	for _, stays := range []bool{true, false} {
+		g, log := startRig(t), testkit.Log(t, "log", 3)
+		ipfstest.Check(t, g.node, g.pins)
+		payload := merkledag.NewRawNode([]byte("payload"))
+		entry := testkit.LogEntry(t, "new", log[2].Cid(), payload.Cid())
+		everywhere := clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
+		head := clusterapi.PinWithOpts(clusterapi.NewCid(log[2].Cid()), everywhere)
+		next := clusterapi.PinWithOpts(clusterapi.NewCid(entry.Cid()), everywhere)
+		g.add(append(log, entry)...)
+		g.feed.set(head)
+		g.awaitLocal(head, clusterapi.IPFSPinStatusRecursive)
+		testkit.Must(t, g.node.Blockstore.DeleteBlock(t.Context(), log[0].Cid()))
+		g.feed.set(next)
+		g.eventually("the fetch has begun", func() bool { return g.isSearched(payload.Cid()) })
+		if !stays {
+			g.feed.remove(head)
+			testkit.Must(t, g.DropUnwanted(t.Context()))
+		}
+		g.supply(payload)
+		if !stays {
+			g.supply(log[0])
+		}
+		g.awaitLocal(next, clusterapi.IPFSPinStatusRecursive)
+	}
 }
