@@ -108,6 +108,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		}
 	}
 	r.(nodeRepo).hideBitswapServer.Store(replacesBitswapServer(conf))
+	r.(nodeRepo).hideImports.Store(true)
 	// The node serves other peers with this context. The blocks that they read are only cached.
 	node, err := core.NewNode(blocks.CacheOnly(ctx), build)
 	if err != nil {
@@ -115,6 +116,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	}
 	r.(nodeRepo).hideBootstrap.Store(false)
 	r.(nodeRepo).hideBitswapServer.Store(false)
+	r.(nodeRepo).hideImports.Store(false)
 	gater.node.Store(node)
 	node.IsDaemon = true
 	return node, nil

@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/importconf"
 )
 
 // nodeRepo is a repository with this package's block store and the table of local pins.
@@ -44,6 +45,7 @@ type nodeRepo struct {
 	addresses     *kuboconfig.Addresses // as of the start of the node
 
 	hideBitswapServer *atomic.Bool // see Config
+	hideImports       *atomic.Bool // see Config
 }
 
 // newNodeRepo returns a repository whose blocks are in kubo's datastore.
@@ -53,7 +55,7 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) node
 	return nodeRepo{Repo: r, pins: pins, volume: volume, blocks: new(customStore), calls: calls,
 		removals: new(removalSlot),
 		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
-		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool),
+		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool), hideImports: new(atomic.Bool),
 		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses)}
 }
 
@@ -72,7 +74,7 @@ func (r nodeRepo) withPacks(store *blocks.Store) nodeRepo {
 // Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's caches of
 // keys above the packs. One would hide the uses of a block, and would report it after its removal.
 // The Bloom filter would hide the blocks of an adopted repository. During startup it turns off
-// kubo's Bitswap server, if that is replaced.
+// kubo's Bitswap server, if that is replaced, and hides the settings of package importconf.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
 	if err != nil {
@@ -82,7 +84,8 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 		(conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0 || conf.Datastore.BloomFilterSize != 0)
 	hidden := r.hideBootstrap.Load()
 	replaced := r.hideBitswapServer.Load()
-	if !cached && !hidden && !replaced {
+	starting := r.hideImports.Load()
+	if !cached && !hidden && !replaced && !starting {
 		return conf, nil
 	}
 	without := *conf
@@ -91,6 +94,9 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	}
 	if replaced {
 		without.Bitswap.ServerEnabled = kuboconfig.False
+	}
+	if starting {
+		importconf.Remove(&without)
 	}
 	if cached {
 		without.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)

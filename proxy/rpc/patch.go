@@ -22,7 +22,10 @@ var patchCommands = sync.OnceFunc(func() {
 		changed.Run = run
 		parent.Subcommands[name] = &changed
 	}
-	patch(corecommands.Root, "add", withAddStore(corecommands.AddCmd.Run))
+	patch(corecommands.Root, "add", withAddStore(withImportSettings(corecommands.AddCmd.Run)))
+	object := corecommands.Root.Subcommands["object"].Subcommands["patch"]
+	patch(object, "add-link", withImportSettings(object.Subcommands["add-link"].Run))
+	patch(object, "rm-link", withImportSettings(object.Subcommands["rm-link"].Run))
 	block, dag := corecommands.BlockCmd, corecommands.Root.Subcommands["dag"]
 	patch(block, "put", withBoundedInputs(block.Subcommands["put"].Run))
 	patch(dag, "put", withBoundedInputs(dag.Subcommands["put"].Run))

@@ -20,6 +20,13 @@ const emptyDirectory = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 // from like, the configuration of one of our nodes, and settings are added.
 func kuboTarget(t *testing.T, like, settings map[string]any) *target {
 	t.Helper()
+	tg, _ := kuboHost(t, like, settings)
+	return tg
+}
+
+// kuboHost is kuboTarget for a test that restarts the daemon.
+func kuboHost(t *testing.T, like, settings map[string]any) (*target, *stock.Host) {
+	t.Helper()
 	h := stock.New(t, 1).Hosts[0]
 	h.InitKubo()
 	h.IPFS("pin", "rm", emptyDirectory) // init makes this pin, but both sides must begin without pins
@@ -28,7 +35,7 @@ func kuboTarget(t *testing.T, like, settings map[string]any) *target {
 	h.AwaitKubo()
 	tg := &target{name: "kubo", front: newTurns(h.RPC()), repo: h.Repo()}
 	tg.addNode(t, h.RPC(), h.Repo())
-	return tg
+	return tg, h
 }
 
 func configureKubo(t *testing.T, file string, like, settings map[string]any) {

@@ -11,6 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
+	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -202,4 +203,35 @@ func TestOneChangeStoresOnlyItsPath(t *testing.T) {
 		t.Errorf("stored %d folders, want 3", stored)
 	}
 	m.compare("after one change")
+}
+
+// Earlier releases could build folders with another threshold and width. An update keeps their
+// other entries.
+func TestFolderWithOtherShardsIsUpdated(t *testing.T) {
+	t.Parallel()
+	m := newSiteModel(t, Settings{})
+	u := folderUpdate{Bucket: m.Bucket, dag: linkingDAG{m.dag}}
+	narrow, err := ufsio.NewHAMTDirectory(u.dag, 0, ufsio.WithMaxHAMTFanout(8),
+		ufsio.WithCidBuilder(merkledag.V1CidPrefix()))
+	testkit.Must(t, err)
+	for i := range 21 {
+		put(t, m.Bucket, Object{Key: fmt.Sprint(i)}, "x")
+	}
+	for i := range 20 {
+		testkit.Must(t, narrow.AddChild(m.ctx, fmt.Sprint(i), merkledag.NewRawNode([]byte("x"))))
+	}
+	root, err := u.dag.store(m.ctx, narrow)
+	testkit.Must(t, err)
+	expectEntries := func(changed string, want int) {
+		root, err = u.root(m.ctx, root.Cid(), []string{changed})
+		testkit.Must(t, err)
+		dir, err := ufsio.NewDirectoryFromNode(u.dag, root)
+		testkit.Must(t, err)
+		if links, err := dir.Links(m.ctx); len(links) != want {
+			t.Errorf("after a change of %s: %d entries, %v; want %d", changed, len(links), err, want)
+		}
+	}
+	expectEntries("20", 21)
+	testkit.Must(t, m.Delete(m.ctx, &Deletion{Key: "3"}))
+	expectEntries("3", 20)
 }

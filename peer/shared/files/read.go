@@ -3,12 +3,15 @@ package files
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/importconf"
 )
 
 // maxIdleViews bounds the views that wait for a reader of single paths. Only one waits for a reader
@@ -18,9 +21,16 @@ const maxIdleViews = 8
 // view is a snapshot of the tree, with the directories that its readers have visited. It has one
 // reader at a time, because mfs locks a directory while it waits for a block.
 type view struct {
-	cid    cid.Cid
+	key    viewKey
 	root   *mfs.Root
 	cancel context.CancelFunc
+}
+
+// viewKey identifies a tree, and the settings by which mfs encodes its directories again.
+type viewKey struct {
+	cid      cid.Cid
+	imports  kuboconfig.Import // may differ after any change of the configuration
+	settings importconf.Settings
 }
 
 // Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
@@ -70,7 +80,12 @@ func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, 
 	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	if v := s.takeIdle(c, whole); v != nil {
+	conf, err := s.opts.Node.Repo.Config()
+	if err != nil {
+		return nil, fmt.Errorf("read IPFS configuration: %w", err)
+	}
+	key := viewKey{c, conf.Import, importconf.Of(conf)}
+	if v := s.takeIdle(key, whole); v != nil {
 		return v, nil
 	}
 	rootCtx, cancel := context.WithCancel(blocks.ForReader(s.ctx))
@@ -80,18 +95,18 @@ func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, 
 		cancel()
 		return nil, cmp.Or(ctx.Err(), err)
 	}
-	return &view{cid: c, root: root, cancel: cancel}, nil
+	return &view{key: key, root: root, cancel: cancel}, nil
 }
 
-// takeIdle returns the latest idle view of c, or nil. It closes the views of other trees.
-func (s *fileSystem) takeIdle(c cid.Cid, whole bool) *view {
+// takeIdle returns the latest idle view with a key, or nil. It closes the views with other keys.
+func (s *fileSystem) takeIdle(key viewKey, whole bool) *view {
 	s.viewMu.Lock()
 	defer s.viewMu.Unlock()
 	idle := slices.DeleteFunc(s.idleViews[whole], func(v *view) bool {
-		if v.cid != c {
+		if v.key != key {
 			v.cancel()
 		}
-		return v.cid != c
+		return v.key != key
 	})
 	s.idleViews[whole] = idle
 	if len(idle) == 0 {

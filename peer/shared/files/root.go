@@ -11,6 +11,8 @@ import (
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/importconf"
 )
 
 // rootTimeout bounds the search for the root directory, because all readers wait for it.
@@ -39,8 +41,10 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 	if !ok {
 		return nil, fmt.Errorf("read the root directory %s of the files: %w", c, merkledag.ErrNotProtobuf)
 	}
+	settings := importconf.Of(conf)
 	// It gets no provider, because package publicnet announces committed trees.
-	root, err := mfs.NewRoot(ctx, dag, directory, publish, nil, options...)
+	root, err := mfs.NewRoot(ctx, settings.DAG(dag), directory, publish, nil,
+		append(options, settings.RootOptions()...)...)
 	if err != nil {
 		return nil, fmt.Errorf("open the root directory %s of the files: %w", c, err)
 	}
