@@ -56,6 +56,7 @@ nav:
       - docs/reference/kubo-settings.md
       - docs/reference/access.md
       - docs/reference/rest.md
+      - docs/reference/cids.md
       - docs/reference/gateway.md
       - docs/reference/names.md
       - docs/reference/websites.md

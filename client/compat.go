@@ -3,6 +3,7 @@
 package client
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 
@@ -33,4 +34,12 @@ func codeByText(path string, e *Error) api.ErrorCode {
 		return api.CodeOverQuota
 	}
 	return ""
+}
+
+// refusesFormat reports whether a peer has refused an upload because it does not know its format.
+// That error has no code of its own.
+func refusesFormat(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status == http.StatusBadRequest &&
+		strings.Contains(e.Message, "format parameter is invalid")
 }

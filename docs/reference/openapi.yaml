@@ -14,6 +14,32 @@ servers:
   - url: http://127.0.0.1:9095
   - url: http://127.0.0.1:9094
 paths:
+  /add:
+    post:
+      operationId: add
+      summary: Store and pin files and folders.
+      description: >-
+        IPFS Cluster's parameters work too. Those that contradict a profile are refused.
+        docs/reference/cids.md explains the profiles.
+      parameters:
+        - { name: cid-profile, in: query, description: "The profile of IPIP-499 that decides the CIDs.", schema: { type: string, enum: [unixfs-v1-2025, unixfs-v0-2015, legacy-cid-v0] } }
+        - { name: format, in: query, description: "`unixfs-profile` needs `cid-profile`, and makes a peer that knows no profiles refuse the upload.", schema: { type: string, enum: [unixfs, unixfs-profile, car, car-changes] } }
+      requestBody:
+        required: true
+        content:
+          multipart/form-data: { schema: { type: object } }
+      responses:
+        "200":
+          description: One line for each file and folder.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  name: { type: string }
+                  cid: { type: string, nullable: true }
+                  size: { type: integer }
+        "400": { $ref: "#/components/responses/Error" }
   /pins:
     get:
       operationId: status

@@ -75,6 +75,14 @@ func TestRESTAddRefusesBadUploads(t *testing.T) {
 		"no boundary":  {"", "multipart/form-data", "x", "no multipart boundary"},
 		"another type": {"", "application/json", "{}", "isn't multipart"},
 		"nocopy":       {"?nocopy=true", form, "--x--\r\n", "parameter nocopy invalid"},
+
+		"unknown profile": {"?cid-profile=v2", form, "", "use unixfs-v1-2025 or unixfs-v0-2015"},
+		"empty profile":   {"?cid-profile=", form, "", "not a known CID profile"},
+		"no profile":      {"?format=unixfs-profile", form, "", "needs cid-profile"},
+		"profile and CAR": {"?cid-profile=unixfs-v1-2025&format=car", form, "", "contradicts"},
+		"profile and changes": {"?cid-profile=unixfs-v1-2025&format=car-changes", form, "",
+			"contradicts"},
+		"profile and leaves": {"?cid-profile=unixfs-v1-2025&raw-leaves=0", form, "", "contradicts"},
 		"at the end, a CAR": {"?format=car&stream-channels=false", form, "--x--\r\n",
 			"the upload has no file"},
 	} {

@@ -24,7 +24,7 @@ func parameters() []string {
 		"after", "all-peers", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at",
 		"expire-in", "filter", "force", "format", "hash", "hidden",
 		"layout", "limit", "local", "mode", "name", "name-prefix", "no-pin", "nocopy", "origins",
-		"pin-update", "pins-only", "progress", "raw-leaves",
+		"cid-profile", "pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
 		"shard-size", "since", "stream-channels", "type",
 		"name-roots", "no-pins", "user-allocations", "wrap-with-directory",

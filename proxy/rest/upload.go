@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
+	"github.com/underlay/underlay/peer/ipfs/cidprofile"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -33,7 +34,8 @@ type uploadSession struct {
 	adder.BaseDAGService
 	cluster   Cluster
 	params    clusterapi.AddParams
-	base      clusterapi.Cid // the pin whose blocks the upload may leave out; undefined: none
+	profile   *cidprofile.Profile // nil: none
+	base      clusterapi.Cid      // the pin whose blocks the upload may leave out; undefined: none
 	holders   []peer.ID
 	nameRoots bool // unnamed pins get the names of their files and folders
 	merge     bool // see pins.Write.Merge
@@ -51,6 +53,10 @@ type uploadSession struct {
 
 // newUpload parses the options of an upload and chooses its holders.
 func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploadSession, error) {
+	profile, err := cidprofile.Apply(options)
+	if err != nil {
+		return nil, badRequest("parameter %s invalid: %w", api.ParamCIDProfile, err)
+	}
 	base, err := takeBase(options)
 	if err != nil {
 		return nil, err
@@ -64,8 +70,8 @@ func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploa
 		return nil, err
 	}
 	params.Mode = clusterapi.PinModeRecursive
-	return &uploadSession{cluster: cluster, params: params, base: base, holders: holders,
-		names: make(map[clusterapi.Cid]string)}, nil
+	return &uploadSession{cluster: cluster, params: params, profile: profile, base: base,
+		holders: holders, names: make(map[clusterapi.Cid]string)}, nil
 }
 
 // store stores the upload, pins its roots, and waits until enough peers hold them. It emits a
@@ -132,26 +138,18 @@ func (u *uploadSession) runAdder(ctx context.Context, dir files.Directory,
 // addEntries stores each entry of a folder as a root, or the folder itself for the option Wrap.
 func (u *uploadSession) addEntries(ctx context.Context, dir files.Directory,
 	made chan clusterapi.AddedOutput) (last clusterapi.Cid, _ error) {
-	p := u.params
-	prefix, err := prefixOf(p)
+	prefix, err := prefixOf(u.params)
 	if err != nil {
 		return last, err
 	}
-	importer, err := ipfsadd.NewAdder(ctx, u, func() []peer.ID { return u.holders })
-	if err != nil {
-		return last, err
-	}
-	ahead := newPrehasher(p, prefix)
-	importer.CidBuilder, importer.Chunker = prehashedBuilder{prefix, ahead}, p.Chunker
-	importer.RawLeaves, importer.Trickle = p.RawLeaves, p.Layout == "trickle"
-	importer.Out, importer.Progress = made, p.Progress
-	if p.Wrap {
+	ahead := newPrehasher(u.params, prefix)
+	if u.params.Wrap {
 		dir = files.NewMapDirectory(map[string]files.Node{"": dir})
 	}
 	entries := dir.Entries()
 	for ctx.Err() == nil && entries.Next() {
-		importer.OutputPrefix = entries.Name()
-		root, err := importer.AddAllAndPin(ctx, ahead.wrap(entries.Node())) // it pins nothing
+		root, err := u.addEntry(ctx, entries.Name(), ahead.wrap(entries.Node()),
+			prehashedBuilder{prefix, ahead}, made)
 		if err != nil {
 			return last, err
 		}
@@ -161,6 +159,31 @@ func (u *uploadSession) addEntries(ctx context.Context, dir files.Directory,
 		return last, err
 	}
 	return last, errNoFile
+}
+
+// addEntry stores one file or folder, and returns its root. Each gets a new adder, because a used
+// one would put the earlier entries into the next folder.
+func (u *uploadSession) addEntry(ctx context.Context, name string, content files.Node,
+	builder cid.Builder, made chan clusterapi.AddedOutput) (ipld.Node, error) {
+	p := u.params
+	if u.profile != nil {
+		report := func(o clusterapi.AddedOutput) {
+			if o.Cid.Defined() {
+				o.Allocations = u.holders
+			}
+			made <- o
+		}
+		return cidprofile.Importer{Profile: u.profile, DAG: u, Builder: builder, Report: report,
+			Progress: p.Progress}.Add(ctx, name, content)
+	}
+	importer, err := ipfsadd.NewAdder(ctx, u, func() []peer.ID { return u.holders })
+	if err != nil {
+		return nil, err
+	}
+	importer.CidBuilder, importer.Chunker = builder, p.Chunker
+	importer.RawLeaves, importer.Trickle = p.RawLeaves, p.Layout == "trickle"
+	importer.Out, importer.Progress, importer.OutputPrefix = made, p.Progress, name
+	return importer.AddAllAndPin(ctx, content) // it pins nothing
 }
 
 // setRoots sets the distinct roots and their names, from the top-level entries of the upload. A

@@ -55,6 +55,7 @@ func spillRoutes() []spillRoute {
 		{name: "pin add", pin: spillRig.pinAdd},
 		{name: "pin update", pin: spillRig.pinUpdate},
 		{name: "REST add", pin: spillRig.restAdd},
+		{name: "REST add with a CID profile", pin: spillRig.restAddProfile},
 		{name: "REST add of a CAR file", pin: spillRig.restAddCAR},
 		{name: "REST pin of a path", pin: spillRig.restPin},
 		{name: "pinning service", pin: spillRig.requestPin},
@@ -146,6 +147,11 @@ func (r spillRig) pinUpdate(content []byte) (string, error) {
 
 func (r spillRig) restAdd(content []byte) (string, error) {
 	return r.cidOf(content, ""), r.tight.restAdd("stream-channels=false", content)
+}
+
+func (r spillRig) restAddProfile(content []byte) (string, error) {
+	return r.cidOf(content, "cid-version=1&chunker=size-1048576"),
+		r.tight.restAdd("cid-profile=unixfs-v1-2025&stream-channels=false", content)
 }
 
 func (r spillRig) restAddCAR(content []byte) (string, error) {

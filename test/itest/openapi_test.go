@@ -23,6 +23,9 @@ type example struct {
 	status    int
 }
 
+// oneFile is a form with one file. Its boundary is x.
+const oneFile = "--x\r\nContent-Disposition: form-data; name=file; filename=f\r\n\r\nf\r\n--x--\r\n"
+
 // The responses of a real cluster match docs/reference/openapi.yaml, for every operation in it.
 func TestOpenAPI(t *testing.T) {
 	t.Parallel()
@@ -146,6 +149,8 @@ func TestOpenAPI(t *testing.T) {
 		{"restorePart", http.MethodPost, "/restore/part", string(backup), 400},
 		{"restoreMissing", http.MethodPost, "/restore/missing", string(backup), 200},
 		{"restoreMissing", http.MethodPost, "/restore/missing?force=true", string(backup), 400},
+		{"add", http.MethodPost, "/add?cid-profile=unixfs-v1-2025&format=unixfs-profile", oneFile, 200},
+		{"add", http.MethodPost, "/add?cid-profile=none", oneFile, 400},
 		{"verify", http.MethodPost, "/ipfs/verify", "", 200},
 		{"verify", http.MethodPost, "/ipfs/verify?repair=perhaps", "", 400},
 		{"consensus", http.MethodGet, "/health/consensus", "", 200},
@@ -297,6 +302,9 @@ func (p *Peer) matches(e example, operation *openapi3.Operation) error {
 	req, err := http.NewRequest(e.method, p.REST+e.url, strings.NewReader(e.body))
 	if err != nil {
 		return err
+	}
+	if e.body == oneFile {
+		req.Header.Set("Content-Type", "multipart/form-data; boundary=x")
 	}
 	resp, err := p.http.Do(req)
 	if err != nil {

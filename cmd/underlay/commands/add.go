@@ -19,8 +19,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/cidprofile"
 )
 
 // addOptions are the flags that the add command itself needs. The rest are passed to the peer.
@@ -55,6 +57,8 @@ func addCommand(g *cli.Globals) *cobra.Command {
 	flags.BoolVar(&o.wait, "wait", false, waitHelp)
 	flags.Bool("local", false, "store the blocks on the receiving peer; the others fetch them later")
 	flags.BoolVar(&o.noPin, "no-pin", false, "add without pinning")
+	flags.String(api.ParamCIDProfile, "", "give the content the CIDs of this `profile`: "+
+		api.CIDProfile2025+" or "+api.CIDProfile2015)
 	flags.StringP("chunker", "s", "", "split files by this `method`: size-262144, "+
 		"rabin-min-avg-max or buzhash")
 	flags.IntVar(&o.cidVersion, "cid-version", 0, "CID `version`, 0 or 1; 1 implies --raw-leaves")
@@ -181,12 +185,28 @@ func (o *addOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	query.Set("name-roots", "true")
 	query.Set("recursive", strconv.FormatBool(o.recursive))
 	query.Set("wrap-with-directory", strconv.FormatBool(o.wrap))
+	if o.flags.Changed(api.ParamCIDProfile) {
+		return query, o.applyProfile(query)
+	}
 	version := o.cidVersion
 	if o.hash != "" && o.hash != "sha2-256" {
 		version = 1
 	}
 	query.Set("cid-version", strconv.Itoa(version))
 	return query, nil
+}
+
+// applyProfile adds the CID profile to a query, and refuses the flags that contradict it.
+func (o *addOptions) applyProfile(query url.Values) error {
+	for _, name := range []string{api.ParamCIDProfile, "cid-version", "raw-leaves"} {
+		if flag := o.flags.Lookup(name); flag.Changed { // even to its default
+			query.Set(name, flag.Value.String())
+		}
+	}
+	if _, err := cidprofile.Apply(query); err != nil {
+		return cli.UsageError{Err: err}
+	}
+	return nil
 }
 
 // open opens the files and folders to add. total is their size, or 0 if it is unknown.

@@ -16,12 +16,13 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/ipfs/cidprofile"
 )
 
 // publishOptions are the flags of publish.
 type publishOptions struct {
 	flags                                    *pflag.FlagSet
-	name, title, label, account              string
+	name, title, label, account, profile     string
 	preview, replace, hidden, spa, yes, pins bool
 }
 
@@ -58,6 +59,8 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 		".well-known is always included")
 	flags.BoolVar(&o.spa, "spa", false, "serve 200.html or index.html for pages that have no file, "+
 		"as a single-page app needs; lasts until --spa=false")
+	flags.StringVar(&o.profile, api.ParamCIDProfile, "", "give this version the CIDs of this "+
+		"`profile`: "+api.CIDProfile2025+" or "+api.CIDProfile2015)
 	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
 	cli.SetMainFlags(cmd, "", "name", "spa", "preview")
 	return g.WriteCommand(cmd, o.run)
@@ -65,12 +68,18 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 
 func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []string) error {
 	source := args[0]
+	profiled := o.flags.Changed(api.ParamCIDProfile)
+	if _, err := cidprofile.Named(o.profile); profiled && err != nil {
+		return cli.UsageError{Err: err}
+	}
 	change := api.NameRequest{Preview: o.preview, Title: o.title}
 	info, missing := os.Stat(source)
 	name := o.name
 	switch c, noCID := parse.CID(source); {
 	case missing != nil && noCID != nil:
 		return cli.UsageError{Err: missing}
+	case missing != nil && profiled:
+		return cli.Usagef("--%s needs a file or a folder, but %s is a CID", api.ParamCIDProfile, source)
 	case missing != nil:
 		change.Cid = c.String()
 	case info.IsDir():

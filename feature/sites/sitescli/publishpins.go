@@ -14,7 +14,7 @@ func (o *publishOptions) run(ctx context.Context, s *cli.Session, args []string)
 	publish, refused, why := o.publish, []string{"label", "account"}, "needs --pins"
 	if o.pins {
 		publish, why = o.publishPins, "does not apply to --pins"
-		refused = []string{"title", "preview", "hidden", "spa", "yes"}
+		refused = []string{"title", "preview", "hidden", "spa", "yes", api.ParamCIDProfile}
 	}
 	for _, flag := range refused {
 		if o.flags.Changed(flag) {

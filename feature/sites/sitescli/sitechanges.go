@@ -1,23 +1,20 @@
 package sitescli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/url"
 	"os"
 	"strconv"
-	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/adder"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	car "github.com/ipld/go-car/v2"
 	"github.com/ipld/go-car/v2/storage"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -48,11 +45,11 @@ type linksFunc func(positions []string) (api.NameBlocks, error)
 // with these options. File content is not kept in memory, so changed files are read twice.
 func findChanges(ctx context.Context, site *siteFiles, options url.Values, top api.NameBlocks,
 	getLinks linksFunc) (*changeFile, error) {
-	params, err := clusterapi.AddParamsFromQuery(options)
+	build, err := builderFor(options)
 	if err != nil {
 		return nil, err
 	}
-	dag, err := outlineOf(ctx, site, params)
+	dag, err := outlineOf(ctx, site, build)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +61,7 @@ func findChanges(ctx context.Context, site *siteFiles, options url.Values, top a
 		return nil, err
 	}
 	changes := &changeFile{Reader: file, file: file}
-	if err := dag.writeNew(ctx, file, site, params); err != nil {
+	if err := dag.writeNew(ctx, file, site, build); err != nil {
 		return nil, errors.Join(err, changes.Close())
 	}
 	info, err := file.Stat()
@@ -87,44 +84,33 @@ type outline struct {
 	known map[cid.Cid]bool
 }
 
-func outlineOf(ctx context.Context, site *siteFiles,
-	params clusterapi.AddParams) (*outline, error) {
+func outlineOf(ctx context.Context, site *siteFiles, build builder) (_ *outline, err error) {
 	o := &outline{nodes: make(map[cid.Cid]blocks.Block), paths: make(map[string]cid.Cid),
 		known: make(map[cid.Cid]bool)}
 	keep := blockSink{take: func(node ipld.Node) (err error) {
 		c := node.Cid()
 		// Save the bytes of each non-leaf node now, because the adder may change the node later.
-		if o.nodes[c] = nil; c.Type() != cid.Raw {
+		if o.nodes[c] = nil; !isFileLeaf(node) {
 			o.nodes[c], err = blocks.NewBlockWithCid(node.RawData(), c)
 		}
 		return err
 	}}
-	added, ended := make(chan clusterapi.AddedOutput, 256), make(chan struct{})
-	var collector sync.WaitGroup
-	collector.Go(func() { o.notePaths(added, ended) })
-	root, err := adder.New(keep, params, added).FromFiles(ctx, site.content())
-	close(ended)
-	collector.Wait()
-	o.root = root.Cid
+	o.root, err = build(ctx, site.content(), keep, func(entry clusterapi.AddedOutput) {
+		o.paths[entry.Name] = entry.Cid.Cid
+	})
 	return o, err
 }
 
-// notePaths records the CID of each path that an adder reports. The adder does not always close the
-// channel "added", so notePaths also returns when "ended" is closed and no report is left.
-func (o *outline) notePaths(added <-chan clusterapi.AddedOutput, ended <-chan struct{}) {
-	for {
-		select {
-		case entry, open := <-added:
-			if !open {
-				return
-			}
-			o.paths[entry.Name] = entry.Cid.Cid
-		case <-ended:
-			if len(added) == 0 {
-				return
-			}
-		}
+// isFileLeaf reports whether a node has bytes of a file, and no links.
+func isFileLeaf(node ipld.Node) bool {
+	if node.Cid().Type() == cid.Raw {
+		return true
 	}
+	if len(node.Links()) > 0 {
+		return false
+	}
+	described, err := unixfs.ExtractFSNode(node)
+	return err == nil && described.Type() == unixfs.TFile
 }
 
 // positionBytes bounds the total length of the block positions (see linksFunc) in one request,
@@ -194,8 +180,7 @@ func (o *outline) walk(root cid.Cid, visit func(blocks.Block, cid.Cid) error) er
 }
 
 // writeNew writes the blocks that the name's current version is missing, as a CAR file.
-func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
-	params clusterapi.AddParams) error {
+func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles, build builder) error {
 	out, err := storage.NewWritable(w, []cid.Cid{o.root}, car.WriteAsCarV1(true),
 		car.UseWholeCIDs(true))
 	if err != nil {
@@ -220,41 +205,9 @@ func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
 		leaves.Remove(node.Cid())
 		return out.Put(ctx, node.Cid().KeyString(), node.RawData())
 	}}
-	_, err = adder.New(write, params, nil).FromFiles(ctx, (&siteFiles{root: changed}).content())
+	_, err = build(ctx, (&siteFiles{root: changed}).content(), write, func(clusterapi.AddedOutput) {})
 	if err == nil && leaves.Len() > 0 { // a file has changed since its CIDs were computed
 		return errNoBase
 	}
 	return err
 }
-
-// blockSink passes the blocks of an adder to a function.
-type blockSink struct {
-	adder.BaseDAGService
-	take func(ipld.Node) error
-}
-
-// Add implements ipld.DAGService.
-func (s blockSink) Add(ctx context.Context, node ipld.Node) error {
-	return cmp.Or(ctx.Err(), s.take(node))
-}
-
-// AddMany implements ipld.DAGService.
-func (s blockSink) AddMany(ctx context.Context, nodes []ipld.Node) error {
-	for _, node := range nodes {
-		if err := s.Add(ctx, node); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Finalize implements adder.ClusterDAGService.
-func (blockSink) Finalize(_ context.Context, root clusterapi.Cid) (clusterapi.Cid, error) {
-	return root, nil
-}
-
-// Allocations implements adder.ClusterDAGService.
-func (blockSink) Allocations() []peer.ID { return nil }
-
-// Close implements adder.ClusterDAGService.
-func (blockSink) Close() error { return nil }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	car "github.com/ipld/go-car/v2"
 
@@ -25,7 +24,11 @@ func (o *outline) linksAt(positions []string) api.NameBlocks {
 		links := []cid.Cid{o.root}
 		for step := range strings.SplitSeq(position, ".") {
 			i, _ := strconv.Atoi(step)
-			links, _ = dags.DecodeLinks(o.nodes[links[i]])
+			if node := o.nodes[links[i]]; node != nil {
+				links, _ = dags.DecodeLinks(node)
+			} else {
+				links = nil // a leaf
+			}
 		}
 		texts := []string{}
 		for _, c := range links {
@@ -38,17 +41,24 @@ func (o *outline) linksAt(positions []string) api.NameBlocks {
 
 // The upload has all new blocks. It and the requests grow with the change, not with the folder.
 func TestChangesAreFoundFromTheTop(t *testing.T) {
+	for _, profile := range []string{"", api.CIDProfile2015, api.CIDProfile2025} {
+		t.Run("profile="+profile, func(t *testing.T) { testChangesAreFound(t, profile) })
+	}
+}
+
+func testChangesAreFound(t *testing.T, profile string) {
 	large := func(i int) string { return fmt.Sprintf("many/%0240d", i) } // so the folder is sharded
 	files := map[string]string{"a/b/video": strings.Repeat("video", 100_000), "c/page": "page"}
 	for i := range 1000 {
 		files[large(i)] = fmt.Sprint(i)
 	}
-	dir, options := testkit.TempTree(t, files), uploadOptions("site")
+	dir, options := testkit.TempTree(t, files), uploadOptions("site", profile)
+	build, err := builderFor(options)
+	testkit.Must(t, err)
 	read := func() (*siteFiles, *outline) {
 		site, err := scanSite(dir, false)
-		params, _ := clusterapi.AddParamsFromQuery(options)
 		testkit.Must(t, err)
-		dag, err := outlineOf(t.Context(), site, params)
+		dag, err := outlineOf(t.Context(), site, build)
 		testkit.Must(t, err)
 		return site, dag
 	}
@@ -82,6 +92,9 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 			}
 			return dags.DecodeLinks(next.nodes[c])
 		})
+		if profile == api.CIDProfile2015 && c.change != nil {
+			c.most++ // the CID of the replaced leaf does not show that it has no links
+		}
 		if asked > c.most || missing > 0 || len(sent) > 6 {
 			t.Errorf("%.20q: asked for %d positions, sent %d blocks, and left out %d",
 				slices.Collect(maps.Keys(c.change)), asked, len(sent), missing)

@@ -32,10 +32,18 @@ const (
 var errNoBase = errors.New("the peer cannot build on an earlier version")
 
 // uploadOptions returns the options of POST /add for a version of a name. The upload's own pin
-// expires soon, because the name keeps the content pinned after publication.
-func uploadOptions(name string) url.Values {
-	return url.Values{"name": {name}, "expire-in": {uploadLifetime.String()},
-		"cid-version": {"1"}, "raw-leaves": {"true"}, "recursive": {"true"}}
+// expires soon, because the name keeps the content pinned after publication. The CID profile may be
+// empty.
+func uploadOptions(name, profile string) url.Values {
+	options := url.Values{"name": {name}, "expire-in": {uploadLifetime.String()},
+		"recursive": {"true"}}
+	if profile != "" {
+		options.Set(api.ParamCIDProfile, profile)
+	} else {
+		options.Set("cid-version", "1")
+		options.Set("raw-leaves", "true")
+	}
+	return options
 }
 
 // upload adds a file or folder for a name, and returns its CID. If the name exists, it sends only
@@ -54,7 +62,7 @@ func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name 
 		if err != nil {
 			return "", err
 		}
-		return sendVersion(ctx, s, pipe, 0, uploadOptions(name))
+		return sendVersion(ctx, s, pipe, 0, uploadOptions(name, o.profile))
 	}
 	site, err := scanSite(path, o.hidden)
 	if err != nil {
@@ -62,11 +70,11 @@ func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name 
 	}
 	site.report(s)
 	if exists {
-		if root, err := sendChanges(ctx, s, site, name); !errors.Is(err, errNoBase) {
+		if root, err := o.sendChanges(ctx, s, site, name); !errors.Is(err, errNoBase) {
 			return root, err
 		}
 	}
-	return sendVersion(ctx, s, site.content(), site.size, uploadOptions(name))
+	return sendVersion(ctx, s, site.content(), site.size, uploadOptions(name, o.profile))
 }
 
 // openPipe opens a pipe or a device as the only file of an upload.
@@ -80,15 +88,15 @@ func openPipe(path string) (files.Directory, error) {
 }
 
 // sendChanges uploads the blocks that the name's current version is missing.
-func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name string) (string,
-	error) {
+func (o *publishOptions) sendChanges(ctx context.Context, s *cli.Session, site *siteFiles,
+	name string) (string, error) {
 	top, err := s.API.NameLinks(ctx, name, []string{api.RootPosition})
 	// On any error, fall back to a full upload, which reports the error if it persists.
 	if err != nil || top.Base == "" {
 		return "", errNoBase
 	}
 	s.Progress.Show("looking for changes", 0, 0, "")
-	options := uploadOptions(name)
+	options := uploadOptions(name, o.profile)
 	changes, err := findChanges(ctx, site, options, top,
 		func(positions []string) (api.NameBlocks, error) {
 			return s.API.NameLinks(ctx, name, positions)
@@ -97,6 +105,7 @@ func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name stri
 		return "", fmt.Errorf("compare %s with the current version: %w", site.root.name, err)
 	}
 	defer changes.Close()
+	options.Del(api.ParamCIDProfile) // the blocks already follow it
 	options.Set("format", api.FormatChanges)
 	options.Set("base", top.Base)
 	car := files.FileEntry(site.root.name, files.NewReaderFile(changes))
