@@ -56,7 +56,8 @@ type comparison struct {
 	*plan
 	*overlap
 	old, next side
-	unchanged map[cid.Cid]bool // the links of the old version's opened blocks
+	unchanged map[cid.Cid]bool // the links of the old version's opened blocks, unless they are above
+	above     map[string]bool  // the labels of the blocks that lead to unlisted claims
 	beside    map[cid.Cid]bool // the links of the new blocks that also link to held content
 	bytesLeft int64
 }
@@ -69,7 +70,8 @@ func (p *plan) compare(ctx context.Context) (*overlap, error) {
 	}
 	c := comparison{plan: p, overlap: newOverlap(p.claims), unchanged: make(map[cid.Cid]bool),
 		old: side{labels: make(map[string]bool)}, next: side{labels: make(map[string]bool)},
-		beside: make(map[cid.Cid]bool), bytesLeft: 2 * (p.bounds.readBytes + int64(p.used))}
+		beside: make(map[cid.Cid]bool), above: make(map[string]bool),
+		bytesLeft: 2 * (p.bounds.readBytes + int64(p.used))}
 	defer func(before int64) { p.bytesRead = before }(p.bytesRead)
 	c.addOld(unlisted)
 	c.addNext()
@@ -92,11 +94,21 @@ func (c *comparison) addOld(unlisted []*claim) {
 		}
 		if old.dropped.IsZero() {
 			c.old.add(&piece{content: old.content})
+			c.noteAbove(old.Label)
 			bytes += old.cost()
 		}
 	}
 	c.old.guessBytes = int64(min(2*bytes, maxGuessBytes))
 	c.next.guessBytes = c.old.guessBytes
+}
+
+// noteAbove notes the blocks above a claim. A mirror that became full may have no claim on one.
+func (c *comparison) noteAbove(label string) {
+	for i, char := range label {
+		if char == '/' {
+			c.above[label[:i]] = true
+		}
+	}
 }
 
 func (c *comparison) addNext() {
@@ -217,7 +229,7 @@ func (c *comparison) readOld(ctx context.Context, some []*piece) ([]ipld.Node, e
 		}
 		for _, link := range c.noteLinks(p, nodes[i]) {
 			if p.Direct {
-				c.unchanged[link.Cid] = true
+				c.unchanged[link.Cid] = !c.above[link.Label]
 			} else if c.noteParent(link.Cid, p.Cid) {
 				c.old.add(link)
 			}

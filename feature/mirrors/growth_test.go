@@ -208,3 +208,25 @@ func TestEarlierRootStaysKnownWhileFoldersWait(t *testing.T) {
 		t.Errorf("the earlier root leads to %d bytes of %+v", served.bytes(), got)
 	}
 }
+
+// A batch may take the records of a page and postpone the page's own block, and the mirror may then
+// be full. The records are still in the source, although no claim leads to them.
+func TestClaimsBelowAnUnclaimedBlockAreNotDropped(t *testing.T) {
+	a := newFixture(t).newArchive(1)
+	next := cborRecords(false)(a)
+	for _, label := range []string{" archive", ""} {
+		a.serveText(next().Cid().String() + label)
+		a.start(api.MirrorRequest{Source: a.url, Max: "1MB", Part: "2/5"})
+		claims, err := a.m.readClaims(a.ctx, a.record())
+		testkit.Must(t, err)
+		pages := slices.DeleteFunc(claims, func(c *claim) bool {
+			return !c.Direct || strings.Count(c.Label, "/") != 2
+		})
+		testkit.Must(t, a.m.release(a.ctx, a.record(), pages[:3]))
+		a.serveText(next().Cid().String() + label)
+		if got := a.refresh(); got.Dropped.Bytes >= 20_000 {
+			t.Errorf("with the name %q, records count as dropped: %+v", label, got.MirrorTotals)
+		}
+		a.remove()
+	}
+}
