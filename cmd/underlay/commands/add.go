@@ -192,6 +192,9 @@ func (o *addOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	if o.hash != "" && o.hash != "sha2-256" {
 		version = 1
 	}
+	if version == 1 && o.flags.Changed("raw-leaves") && !query.Has("raw-leaves") {
+		s.Warn("--raw-leaves=false has no effect with CID version 1; \"ipfs add\" can combine them")
+	}
 	query.Set("cid-version", strconv.Itoa(version))
 	return query, nil
 }

@@ -36,3 +36,14 @@ func TestAddPrintsOnlyWhatIsAcknowledged(t *testing.T) {
 		}
 	}
 }
+
+func TestAddWarnsOfAnIgnoredFlag(t *testing.T) {
+	file := filepath.Join(testkit.TempTree(t, map[string]string{"a": "a"}), "a")
+	for flags, warns := range map[string]bool{"--cid-version=1 --raw-leaves=false": true,
+		"--cid-version=1 --raw-leaves": false, "--cid-version=1": false, "--raw-leaves=false": false} {
+		_, stderr, _ := command(t, http.NotFound, strings.Fields("add "+flags+" "+file)...)
+		if strings.Contains(stderr, "has no effect") != warns {
+			t.Errorf("%s: %q", flags, stderr)
+		}
+	}
+}
