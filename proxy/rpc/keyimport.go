@@ -1,9 +1,13 @@
 package rpc
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 
@@ -48,8 +52,8 @@ func importKey(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment
 		return err
 	}
 	if anyType, _ := req.Options["allow-any-key-type"].(bool); !anyType && !canGenerate(key) {
-		return fmt.Errorf("key type %T is not allowed to be imported, only RSA or Ed25519;"+
-			" use flag --allow-any-key-type if you are sure of what you're doing", key)
+		return fmt.Errorf("key type %T is not allowed to be imported, only RSA, Ed25519, or "+
+			"Secp256k1; use flag --allow-any-key-type if you are sure of what you're doing", key)
 	}
 	node, err := cmdenv.GetNode(env)
 	if err != nil {
@@ -103,6 +107,13 @@ func decodePEM(data []byte) (crypto.PrivKey, error) {
 	if block.Type != "PRIVATE KEY" {
 		return nil, fmt.Errorf("expected PRIVATE KEY type in PEM block but got: %s", block.Type)
 	}
+	if inner, ok := secp256k1In(block.Bytes); ok {
+		key, err := decodeSecp256k1(inner)
+		if err != nil {
+			return nil, fmt.Errorf("parsing PKCS8 format: %w", err)
+		}
+		return key, nil
+	}
 	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
 		return nil, fmt.Errorf("parsing PKCS8 format: %w", err)
@@ -113,6 +124,52 @@ func decodePEM(data []byte) (crypto.PrivKey, error) {
 	key, _, err := crypto.KeyPairFromStdKey(parsed)
 	if err != nil {
 		return nil, fmt.Errorf("converting std Go key to libp2p key: %w", err)
+	}
+	return key, nil
+}
+
+// secp256k1In returns the content of a PKCS #8 envelope (RFC 5208), if that is a key on the curve
+// secp256k1. Package x509 does not know this curve.
+func secp256k1In(der []byte) (inner []byte, ok bool) {
+	const ellipticCurves, secp256k1 = "1.2.840.10045.2.1", "1.3.132.0.10"
+	var envelope struct {
+		Version int
+		Kind    pkix.AlgorithmIdentifier
+		Content []byte
+	}
+	if rest, err := asn1.Unmarshal(der, &envelope); err != nil || len(rest) > 0 {
+		return nil, false
+	}
+	var curve asn1.ObjectIdentifier
+	_, err := asn1.Unmarshal(envelope.Kind.Parameters.FullBytes, &curve)
+	return envelope.Content,
+		err == nil && envelope.Kind.Algorithm.String() == ellipticCurves && curve.String() == secp256k1
+}
+
+// decodeSecp256k1 reads a key in the format of RFC 5915. It ignores the optional public key.
+func decodeSecp256k1(der []byte) (crypto.PrivKey, error) {
+	const size = 32
+	var stored struct {
+		Version int
+		Number  []byte
+	}
+	switch _, err := asn1.Unmarshal(der, &stored); {
+	case err != nil:
+		return nil, fmt.Errorf("invalid EC private key: %w", err)
+	case stored.Version != 1:
+		return nil, fmt.Errorf("unsupported EC private key version %d", stored.Version)
+	case len(stored.Number) > size:
+		return nil, errors.New("invalid EC private key length")
+	}
+	number := append(make([]byte, size-len(stored.Number)), stored.Number...)
+	key, err := crypto.UnmarshalSecp256k1PrivateKey(number)
+	if err != nil {
+		return nil, err
+	}
+	// libp2p takes zero, and silently reduces a number that is too large.
+	kept, err := key.Raw()
+	if err != nil || !bytes.Equal(kept, number) || [size]byte(number) == [size]byte{} {
+		return nil, errors.New("EC private key not in the valid range for secp256k1")
 	}
 	return key, nil
 }

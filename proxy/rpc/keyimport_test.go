@@ -28,6 +28,9 @@ func FuzzDecodeKey(f *testing.F) {
 	f.Add(raw, formatProtobuf)
 	f.Add([]byte("-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n"), formatProtobuf)
 	f.Add(raw, "other")
+	const secp256k1 = "\x30\x1f\x02\x01\x00\x30\x10\x06\x07\x2a\x86\x48\xce\x3d\x02\x01" +
+		"\x06\x05\x2b\x81\x04\x00\x0a\x04\x08\x30\x06\x02\x01\x01\x04\x01\x07"
+	f.Add(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte(secp256k1)}), formatPEM)
 	f.Fuzz(func(t *testing.T, data []byte, format string) {
 		key, err := decodeKey(data, format)
 		if err != nil {

@@ -1,14 +1,16 @@
 package rpcdiff
 
-import "strings"
+import (
+	"encoding/pem"
+	"strings"
+)
 
 // Keys in kubo's format, for these tests alone.
 const (
 	testKey = "\x08\x01\x12\x40" + testSeed +
 		"\xd7\x5a\x98\x01\x82\xb1\x0a\xb7\xd5\x4b\xfe\xd3\xc9\x64\x07\x3a\x0e\xe1\x72\xf3\xda\xa6\x23\x25\xaf\x02\x1a\x68\xf7\x07\x51\x1a"
 	testSeed = "\x9d\x61\xb1\x9d\xef\xfd\x5a\x60\xba\x84\x4a\xf4\x92\xec\x2c\xc4\x44\x49\xc5\x69\x7b\x32\x69\x19\x70\x3b\xac\x03\x1c\xae\x7f\x60"
-	// secondKey is another Ed25519 key. testPEM is testKey as PEM. secpKey has a type that kubo
-	// imports only with an option.
+	// secondKey is another Ed25519 key. testPEM is testKey as PEM. secpKey is a secp256k1 key.
 	secondKey = "\x08\x01\x12\x40" +
 		"\x4c\xcd\x08\x9b\x28\xff\x96\xda\x9d\xb6\xc3\x46\xec\x11\x4e\x0f\x5b\x8a\x31\x9f\x35\xab\xa6\x24\xda\x8c\xf6\xed\x4f\xb8\xa6\xfb" +
 		"\x3d\x40\x17\xc3\xe8\x43\x89\x5a\x92\xb7\x0a\xa7\x4d\x1b\x7e\xbc\x9c\x98\x2c\xcf\x2e\xc4\x96\x8c\xc0\xcd\x55\xf1\x2a\xf4\x66\x0c"
@@ -92,6 +94,39 @@ func keyImportCases() []testCase {
 			rpc("key/verify", "signature=$t").with(content("sign me")).mask(maskKey).named("by self"),
 			rpc("key/rm", "arg=i1", "arg=i2", "arg=i3"),
 		}},
+		{"key import of curves", curveSteps()},
+	}
+}
+
+// curveSteps import keys on elliptic curves, and use one on secp256k1.
+func curveSteps() []step {
+	const secp256k1, p256 = "\x2b\x81\x04\x00\x0a", "\x2a\x86\x48\xce\x3d\x03\x01\x07"
+	tagged := func(tag byte, text string) string { return string([]byte{tag, byte(len(text))}) + text }
+	imported := func(label, curve, version, number, more string) step {
+		kind := tagged(0x30, tagged(6, "\x2a\x86\x48\xce\x3d\x02\x01")+tagged(6, curve))
+		key := tagged(0x30, tagged(2, version)+tagged(4, number)+more)
+		der := tagged(0x30, tagged(2, "\x00")+kind+tagged(4, key))
+		text := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte(der)})
+		return rpc("key/import", "arg="+label, "format=pem-pkcs8-cleartext").with(
+			content(string(text))).named(label)
+	}
+	return []step{
+		imported("secp", secp256k1, "\x01", testSeed, "").capture("k", `"Id":"(\w+)"`),
+		imported("short", secp256k1, "\x01", testSeed[1:], ""),
+		imported("named", secp256k1, "\x01", testSeed, tagged(0xa0, tagged(6, secp256k1))),
+		imported("zero", secp256k1, "\x01", "\x00", ""),
+		imported("too large", secp256k1, "\x01", strings.Repeat("\xff", 32), ""),
+		imported("too long", secp256k1, "\x01", testSeed+"\x01", ""),
+		imported("version", secp256k1, "\x02", testSeed, ""),
+		imported("another curve", p256, "\x01", testSeed, ""),
+		rpc("key/rename", "arg=secp", "arg=renamed"),
+		rpc("key/sign", "key=renamed").with(content("sign me")).capture("s", `"Signature":"([\w-]+)"`),
+		rpc("key/verify", "key=$k", "signature=$s").with(content("sign me")),
+		rpc("name/publish", "arg=/ipfs/bafkqaaa", "key=renamed", "allow-offline=true"),
+		rpc("name/resolve", "arg=$k"),
+		rpc("key/gen", "arg=made", "type=secp256k1").mask(maskKey),
+		rpc("key/gen", "arg=sized", "type=secp256k1", "size=512").named("another size"),
+		rpc("key/rm", "arg=renamed", "arg=short", "arg=named", "arg=made").mask(maskKey),
 	}
 }
 
