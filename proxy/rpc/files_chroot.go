@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	corecommands "github.com/ipfs/kubo/core/commands"
+	"github.com/ipfs/kubo/core/commands/cmdenv"
 	"github.com/ipfs/kubo/core/commands/cmdutils"
 
 	"github.com/underlay/underlay/consensus"
@@ -26,6 +27,10 @@ func (a *filesAPI) chroot(w http.ResponseWriter, r *http.Request, next http.Hand
 		if err != nil {
 			return err
 		}
+		encoder, err := cmdenv.GetCidEncoder(req)
+		if err != nil {
+			return err
+		}
 		old, err := a.files.SetRoot(req.Context, root)
 		for attempt := 1; attempt < maxConflicts && errors.Is(err, consensus.ErrConflict); attempt++ {
 			old, err = a.files.SetRoot(req.Context, root)
@@ -35,7 +40,8 @@ func (a *filesAPI) chroot(w http.ResponseWriter, r *http.Request, next http.Hand
 		}
 		return cmds.EmitOnce(res, &corecommands.MessageOutput{Message: fmt.Sprintf(
 			"MFS root changed from %[1]s to %[2]s\n"+
-				"The old root %[1]s will be garbage collected unless pinned.\n", old, root)})
+				"The old root %[1]s will be garbage collected unless pinned.\n",
+			encoder.Encode(old), encoder.Encode(root))})
 	}
 	next.ServeHTTP(w, withRun(r, run))
 }

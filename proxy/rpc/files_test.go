@@ -174,6 +174,11 @@ func TestFilesChroot(t *testing.T) {
 			t.Errorf("%+v: status %d, %s", row, reply.StatusCode, reply.Text)
 		}
 	}
+	r.files.fails = nil
+	reply := r.post("files/chroot", []string{"bafkqaaa"}, "confirm", "true", "cid-base", "base16")
+	if !strings.Contains(reply.Text, "to f01550000") {
+		t.Errorf("with cid-base: %s", reply.Text)
+	}
 }
 
 // A request that kubo refuses starts no operation.
