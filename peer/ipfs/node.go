@@ -117,6 +117,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	r.(nodeRepo).hideBootstrap.Store(false)
 	r.(nodeRepo).hideBitswapServer.Store(false)
 	r.(nodeRepo).hideImports.Store(false)
+	r.(nodeRepo).denylists.install(node)
 	gater.node.Store(node)
 	node.IsDaemon = true
 	return node, nil

@@ -41,6 +41,7 @@ type nodeRepo struct {
 
 	announce      *announceState
 	gateway       *gatewayAddr
+	denylists     *Denylists            // set while the node starts
 	hideBootstrap *atomic.Bool          // hides the bootstrappers, see Config
 	addresses     *kuboconfig.Addresses // as of the start of the node
 
@@ -56,7 +57,7 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) node
 		removals: new(removalSlot),
 		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
 		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool), hideImports: new(atomic.Bool),
-		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses)}
+		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses), denylists: new(Denylists)}
 }
 
 // withPacks returns the repository with its blocks in store.
@@ -150,7 +151,7 @@ func (r nodeRepo) syncBlocks(ctx context.Context) error {
 func replaceParts(info core.FXNodeInfo) ([]fx.Option, error) {
 	return append(info.FXOptions,
 		fx.Provide(func(r repo.Repo) nodeRepo { return r.(nodeRepo) }, dialOptions, newBitswapServer),
-		fx.Decorate(replaceDiscovery, replaceBitswap),
+		fx.Decorate(replaceDiscovery, replaceBitswap), fx.Invoke(keepDenylists),
 		fx.Decorate(replacePinner, replaceBlocks, replaceLocks, replaceExchange, replaceAnnounced)), nil
 }
 

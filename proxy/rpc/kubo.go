@@ -41,6 +41,7 @@ func newKubo(o Options) (kubo, error) {
 	if err != nil {
 		return kubo{}, fmt.Errorf("serve RPC API: %w", err)
 	}
+	k.handler = withDenylists(ipfs.DenylistsOf(o.Node), k.handler)
 	return k, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	corecommands "github.com/ipfs/kubo/core/commands"
 
 	"github.com/underlay/underlay/internal/callopts"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -54,6 +55,10 @@ func useRequestEnvironment(command *cmds.Command, done map[*cmds.Command]bool) {
 			if o.env != nil {
 				env = o.env
 			}
+			env, err := denyOffline(o.denylists, req, env)
+			if err != nil {
+				return err
+			}
 			if o.wrap != nil {
 				return o.wrap(original)(req, res, env)
 			}
@@ -73,6 +78,7 @@ type callOptions struct {
 	acks  *acks
 	links *sync.Map // see withLinkCache
 
+	denylists  *ipfs.Denylists     // see denyOffline
 	onResolved func(cid.Cid)       // see reportingResolver
 	forPaths   exchange.Downloader // replaces the network while paths are resolved; see withoutSearch
 }

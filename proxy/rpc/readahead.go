@@ -20,7 +20,8 @@ import (
 func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handler, error) {
 	service := readahead.New(node.Blocks)
 	node = ipfs.CopyNode(node)
-	node.DAG = boundSessions{merkledag.NewDAGService(service.Blocks)}
+	allowed := ipfs.DenylistsOf(node).Blocks(service.Blocks)
+	node.DAG = boundSessions{merkledag.NewDAGService(allowed)}
 	node.UnixFSPathResolver = reportingResolver{node.UnixFSPathResolver}
 	node.IPLDPathResolver = reportingResolver{node.IPLDPathResolver}
 	commands, err := k.commands(node)

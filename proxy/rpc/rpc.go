@@ -155,7 +155,7 @@ func newNodes(o Options, blocks *clusterBlocks, links clusterLinks) nodes {
 	}
 	cluster := ipfs.CopyNode(own)
 	cluster.Blockstore = blocks
-	cluster.Blocks = blockservice.New(blocks, cluster.Exchange)
+	cluster.Blocks = ipfs.DenylistsOf(own).Blocks(blockservice.New(blocks, cluster.Exchange))
 	cluster.Pinning = splitPinner{reading, pins}
 	writing := ipfs.CopyNode(own)
 	writing.Blockstore = inputBlocks{own.Blockstore, blocks}

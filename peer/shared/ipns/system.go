@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // nameSystem resolves the cluster's names from its records, and publishes them. It resolves other
@@ -72,6 +73,9 @@ func (s *nameSystem) resolve(ctx context.Context, p path.Path, o namesys.Resolve
 			_ = syncs.Send(ctx, out, namesys.AsyncResult{Err: err})
 			return
 		}
+	} else if err := ipfs.DenylistsOf(s.node).CheckPath(p); err != nil { // the gateway has its policy
+		_ = syncs.Send(ctx, out, namesys.AsyncResult{Err: err})
+		return
 	}
 	for found := range s.step(ctx, p, o) {
 		if !isDomain(p) {
