@@ -28,10 +28,10 @@ func (p *Peer) openPublic(context.Context) (err error) {
 	return err
 }
 
-// servePublic keeps the node in the public network, and announces content there, until ctx ends.
+// servePublic keeps the node in the public network, and announces content there or in a private
+// one, until ctx ends.
 func (p *Peer) servePublic(ctx context.Context) error {
-	if !p.opts.Public {
-		// A node outside the public network still announces content, because it may be in a private DHT.
+	if !p.public.HasWork() {
 		return p.selectAnnounced(ctx)
 	}
 	g, ctx := errgroup.WithContext(ctx)

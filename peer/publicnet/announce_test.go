@@ -59,6 +59,20 @@ func awaitIdle(t *testing.T, s *Service) {
 		func() bool { return s.Health().Waiting == 0 })
 }
 
+// The members may be the only DHT servers of a private network.
+func TestAnnounceToMembersInAPrivateNetwork(t *testing.T) {
+	s := newService(t)
+	s.o.Public = false
+	background(t, s.serveQueues)
+	member := meet(t, s, true)
+	file := rawFiles("private", 1)[0]
+	root := folder(t, s, file)
+	pinLocally(t, s, root.Cid())
+	s.Pinned(root.Cid())
+	testkit.Eventually(t, time.Minute, "the member has the records",
+		func() bool { return provided(t, member, root, file) == 2 })
+}
+
 // Files and folders are announced, but not the chunks of a file. A member is no recipient that
 // counts. A new version sends only its difference.
 func TestAnnounceTrees(t *testing.T) {

@@ -38,7 +38,7 @@ func newService(t *testing.T) *Service {
 	node := ipfstest.New(t)
 	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
 	testkit.Must(t, err)
-	s, err := New(Options{Node: node, Pins: pins, Members: soleMember{},
+	s, err := New(Options{Public: true, Node: node, Pins: pins, Members: soleMember{},
 		Logger:  slog.New(slog.DiscardHandler),
 		Alive:   func(peer.ID) bool { return true },
 		Holders: func(context.Context, cid.Cid) ([]peer.ID, error) { return []peer.ID{self}, nil },

@@ -4,6 +4,8 @@
 // Promise: members do not count as the public network. Every count, saved address and confirmation
 // in this package is about outside nodes.
 //
+// In a private network with its own DHT, the package only announces, and members count too.
+//
 // join.go finds outside nodes. announcers.go decides which members announce a pin. announce.go
 // announces new content, and review.go the content that was missed; kubo repeats all of it daily.
 // check.go looks for content as an outside node would, and selfcheck.go does so regularly.
@@ -79,6 +81,7 @@ type strategy struct {
 	roots, descendants bool // of pins
 	files              bool
 	unpinned           bool
+	all                bool // kubo announces each block that it stores
 	reprovides         bool // announcements are renewed, and this package can observe that
 }
 
@@ -94,34 +97,51 @@ func strategyOf(conf *kuboconfig.Config, hasDHT bool) strategy {
 	s := strategy{
 		descendants: all || flags&kuboconfig.ProvideStrategyPinned != 0,
 		files:       all || flags&kuboconfig.ProvideStrategyMFS != 0,
+		all:         all,
 		reprovides:  hasDHT && interval > 0,
 	}
 	s.roots = s.descendants || flags&kuboconfig.ProvideStrategyRoots != 0
-	s.unpinned = s.descendants && s.files && !all // with "all", kubo announces each stored block
+	s.unpinned = s.descendants && s.files && !all
+	return s
+}
+
+// inPrivate returns the part that is this package's task in a private network: what kubo would
+// leave to its own pinner and its own root of the files, which a peer does not use.
+func (s strategy) inPrivate() strategy {
+	if s.all {
+		return strategy{}
+	}
+	s.unpinned = false
 	return s
 }
 
 // New returns a service, whose work runs in Serve.
 func New(o Options) (*Service, error) {
 	s := &Service{o: o, checks: make(chan struct{}, 2), urgent: newJobQueue(), backlog: newJobQueue()}
-	if o.Public {
-		conf, err := o.Node.Repo.Config()
-		if err != nil {
-			return nil, fmt.Errorf("read IPFS configuration: %w", err)
-		}
-		s.strategy = strategyOf(conf, o.Node.DHT != nil)
+	conf, err := o.Node.Repo.Config()
+	if err != nil {
+		return nil, fmt.Errorf("read IPFS configuration: %w", err)
+	}
+	s.strategy = strategyOf(conf, o.Node.DHT != nil)
+	if !o.Public {
+		s.strategy = s.strategy.inPrivate()
 	}
 	s.announcedMethod = link.NewMethod(o.Members, "/node/announced", link.CallTimeout, s.announcement)
 	return s, nil
 }
 
+// HasWork reports whether Serve and Pinned are needed.
+func (s *Service) HasWork() bool { return s.o.Public || s.strategy != strategy{} }
+
 // Serve runs until ctx ends. It dials outside nodes immediately. Announcements wait until ready is
 // closed, when this peer knows the members and the pins.
 func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
-	defer s.watchInbound()()
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { s.stayJoined(ctx) })
+	if s.o.Public {
+		defer s.watchInbound()()
+		running.Go(func() { s.stayJoined(ctx) })
+	}
 	select {
 	case <-ready:
 	case <-ctx.Done():
@@ -132,6 +152,8 @@ func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
 	running.Go(func() { s.serveQueues(ctx) })
 	if s.strategy.reprovides {
 		running.Go(func() { s.serveReviews(ctx, absent) })
+	}
+	if s.strategy.reprovides && s.o.Public {
 		running.Go(func() { s.serveSelfChecks(ctx) })
 	}
 }

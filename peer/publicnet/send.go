@@ -136,7 +136,11 @@ func (s *sweep) hasOutsider() bool {
 	return slices.ContainsFunc(s.dht.RoutingTable().ListPeers(), s.isOutsider)
 }
 
-func (s *Service) isOutsider(id peer.ID) bool { return !ipfs.IsMember(s.o.Node, id) }
+// isOutsider reports whether a node counts as the network. A private network may have no other DHT
+// servers than the members.
+func (s *Service) isOutsider(id peer.ID) bool {
+	return !s.o.Public || !ipfs.IsMember(s.o.Node, id)
+}
 
 // run sends sorted records, and returns the ones that no outside node has accepted.
 func (s *sweep) run(ctx context.Context, records []record) []record {
