@@ -89,8 +89,9 @@ func TestInsideSuite(t *testing.T) {
 		"Provide":      map[string]any{"Enabled": true, "Strategy": "roots"},
 	})
 	p := &swarmProvider{
-		alone:    itest.Start(t, "--config", file, "--peers", "1"),
-		together: itest.Start(t, "--config", file, "--peers", strconv.Itoa(mostNodes)),
+		alone: itest.Start(t, "--config", file, "--peers", "1"),
+		// The suite expects that only the node that pins content provides it.
+		together: itest.Start(t, "--config", file, "--peers", strconv.Itoa(mostNodes), "--copies", "1"),
 	}
 	tests.TestApi(p)(t)
 }
