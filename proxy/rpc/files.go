@@ -11,7 +11,6 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
-	cmds "github.com/ipfs/go-ipfs-cmds"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -29,8 +28,10 @@ type Files interface {
 	// Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 	Sync(ctx context.Context) error
 	// Read returns this peer's copy of the tree, valid until release is called or ctx ends. Set all
-	// if the command reads all entries of a directory.
+	// if the command reads all entries of a directory. release may be called twice.
 	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
+	// Fetch stores the blocks that lead to a path. It fails if it waits too long for them.
+	Fetch(ctx context.Context, path string) error
 	// Root returns the root of this peer's copy of the tree.
 	Root() (cid.Cid, error)
 	// EachProtected calls f for every local block that garbage collection keeps for the files.
@@ -68,6 +69,8 @@ type filesAPI struct {
 	kubo  kubo
 	node  *core.IpfsNode // with this peer's blocks
 	all   *core.IpfsNode // with the blocks of all peers
+
+	listings listingTurns
 }
 
 // intercept serves commands that use the files, and passes the others to next.
@@ -97,33 +100,6 @@ func (a *filesAPI) nodeWithRoot(r *http.Request, root *mfs.Root) *core.IpfsNode 
 	own := ipfs.CopyNode(node)
 	own.FilesRoot = root
 	return own
-}
-
-// read runs a command on a view of the tree. The view fetches nothing after the command's timeout.
-func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
-	r = withWrapper(r, func(run cmds.Function) cmds.Function {
-		return func(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Environment) error {
-			ctx := req.Context
-			if member.NamedPeer(r) == "" { // a named peer reports its own state
-				if err := a.files.Sync(ctx); err != nil {
-					return NoteFailure(ctx, err)
-				}
-			}
-			root, release, err := a.files.Read(ctx, option(r, "long") || option(r, "l"))
-			if err != nil {
-				return NoteFailure(ctx, err)
-			}
-			defer release()
-			err = run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
-				return a.nodeWithRoot(r, root), nil
-			}))
-			if errors.Is(err, context.Canceled) && ctx.Err() != nil {
-				return ctx.Err() // the view knows only that it was closed
-			}
-			return err
-		}
-	})
-	a.kubo.handler.ServeHTTP(w, a.kubo.sameOrigin(r))
 }
 
 // routeFiles sends commands that change the files to the leader, even if the request names another

@@ -14,30 +14,38 @@ import (
 	"github.com/ipfs/kubo/core/coreiface/options"
 )
 
-// withFetchedSource makes files/cp resolve and fetch a source outside the files before the
-// operation begins, so that no other change waits for that. Kubo's command then gets a local block.
+// withFetchedSource makes files/cp resolve and fetch its source before the operation begins, so
+// that no other change waits for that. Kubo's command then finds the blocks on this peer.
 func (a *filesAPI) withFetchedSource(r *http.Request) *http.Request {
 	if commandOf(r) != "files/cp" {
 		return r
 	}
 	return withWrapper(r, func(run cmds.Function) cmds.Function {
 		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-			source, outside := contentPath(req.Arguments[0])
-			if !outside {
-				return run(req, res, env)
-			}
 			target := req.Arguments[1]
 			if !gopath.IsAbs(target) { // kubo refuses it before it looks for the source
 				return run(req, res, env)
 			}
+			source, outside := contentPath(req.Arguments[0])
+			if !outside {
+				if err := a.files.Fetch(req.Context, req.Arguments[0]); err != nil {
+					return sourceFailure(req.Arguments[0], NoteFailure(req.Context, err))
+				}
+				return run(req, res, env)
+			}
 			found, err := a.fetchSource(req.Context, source, isOffline(r))
 			if err != nil {
-				return fmt.Errorf("cp: cannot get node from path %s: %w", source, err)
+				return sourceFailure(source.String(), err)
 			}
 			req.Arguments = []string{path.FromCid(found).String(), targetOf(source.String(), target)}
 			return run(req, res, env)
 		}
 	})
+}
+
+// sourceFailure has kubo's text, because clients match it.
+func sourceFailure(source string, err error) error {
+	return fmt.Errorf("cp: cannot get node from path %s: %w", source, err)
 }
 
 // contentPath reads the source of a copy as kubo does. outside is false for a path in the files.

@@ -52,6 +52,8 @@ func (f *fakeFiles) SetRoot(ctx context.Context, root cid.Cid) (cid.Cid, error) 
 
 func (f *fakeFiles) DAG() ipld.DAGService { return f.node.DAG }
 
+func (f *fakeFiles) Fetch(context.Context, string) error { return nil }
+
 func (f *fakeFiles) Sync(context.Context) error { return f.behind }
 
 func (f *fakeFiles) Read(context.Context, bool) (*mfs.Root, func(), error) {

@@ -69,10 +69,10 @@ func testCopyOfAbsentContentDelaysNoChange(t *testing.T, c *Cluster) {
 	testkit.Must(t, err)
 }
 
-func testReadOfAbsentContentDelaysNoReader(t *testing.T, c *Cluster) {
+func testReadOfAbsentContentDelaysNobody(t *testing.T, c *Cluster) {
 	p := c.Peers[0].impatient(15 * time.Second)
 	for i, read := range []string{"files/stat?arg=DIR/absent", "files/read?arg=DIR/absent",
-		"files/ls?arg=DIR&long=true", "files/ls?arg=DIR/absent"} {
+		"files/ls?arg=DIR&long=true", "files/ls?arg=DIR/absent", "files/cp?arg=DIR/absent&arg=/to"} {
 		absent, present := merkledag.NewRawNode([]byte(read)), merkledag.NewRawNode([]byte("present"))
 		folder, dir := unixfs.EmptyDirNode(), fmt.Sprint("/partial-", i)
 		for name, child := range map[string]ipld.Node{"absent": absent, "present": present} {
@@ -88,8 +88,14 @@ func testReadOfAbsentContentDelaysNoReader(t *testing.T, c *Cluster) {
 			if got, err := p.ReadFile(dir + "/present"); got != "present" {
 				t.Errorf("beside %s: %q, %v", read, got, err)
 			}
+			if _, err := p.RPC("files/ls", dir); err != nil {
+				t.Errorf("a list beside %s: %v", read, err)
+			}
+			if _, err := p.RPC("files/flush", dir); err != nil {
+				t.Errorf("a change beside %s: %v", read, err)
+			}
 			_, err := p.Do(http.MethodPost, p.API+"/api/v0/"+read+"&timeout=50ms")
-			if err == nil || !strings.Contains(err.Error(), `"context deadline exceeded"`) {
+			if err == nil || !strings.Contains(err.Error(), `context deadline exceeded"`) {
 				t.Errorf("%s with a timeout: %v", read, err)
 			}
 		})

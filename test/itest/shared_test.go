@@ -70,7 +70,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"FilesAreOneFileSystem", testFilesAreOneFileSystem},
 		{"RandomWritesToFiles", testRandomWritesToFiles},
 		{"CopyOfAbsentContentDelaysNoChange", testCopyOfAbsentContentDelaysNoChange},
-		{"ReadOfAbsentContentDelaysNoReader", testReadOfAbsentContentDelaysNoReader},
+		{"ReadOfAbsentContentDelaysNobody", testReadOfAbsentContentDelaysNobody},
 		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
 		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
 		{"StoredRecordsApplyAtOnce", testStoredRecordsApplyAtOnce},

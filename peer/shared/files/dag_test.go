@@ -54,6 +54,12 @@ func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 	if err := end()(ctx); !errors.Is(err, errBlockTimeout) {
 		t.Errorf("an operation on a missing block: %v, want %v", err, errBlockTimeout)
 	}
+	for path, want := range map[string]error{"/holey/absent/a": errBlockTimeout, "/long": nil,
+		"/no/such/path": nil} {
+		if err := r.Fetch(ctx, path); !errors.Is(err, want) {
+			t.Errorf("fetch %s: %v, want %v", path, err, want)
+		}
+	}
 	testkit.Must(t, r.put(ctx, "next", "c"))
 	r.expect(ctx, "holey long next")
 }

@@ -69,6 +69,21 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 	}, nil
 }
 
+// Fetch stores the blocks that lead to a path, without delaying any change. Like an operation, it
+// fails if it waits too long. It leaves a path that does not exist to the operation.
+func (f *Files) Fetch(ctx context.Context, path string) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, f.timeout, errBlockTimeout)
+	defer cancel()
+	root, release, err := f.Read(ctx, false)
+	if err == nil {
+		defer release()
+		if _, missed := mfs.Lookup(root, path); missed == nil {
+			return nil
+		}
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
 // Root returns the root of the shared tree for readers on this peer.
 func (f *Files) Root() (cid.Cid, error) {
 	now, err := f.system("").appliedTree()

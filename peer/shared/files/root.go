@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/importconf"
 )
 
-// rootTimeout bounds the search for the root directory, because all readers wait for it.
+// rootTimeout bounds the search for the root directory.
 const rootTimeout = 5 * time.Second
 
 // openRoot opens the directory as the root of a file system, as kubo does for its own. It fetches
