@@ -32,7 +32,7 @@ type RecordedSize func(context.Context, cid.Cid) (uint64, error)
 var errMayHaveDrifted = errors.New("the estimate may count blocks twice")
 
 // EstimateSizeWith is EstimateSize, but takes the recorded size of a linked local pin instead of
-// reading its blocks. That matters for codecs whose links have no sizes.
+// reading its blocks.
 //
 // Such a pin may share blocks with the rest, which then count twice, and the entries of a log would
 // inherit each other's errors. So it reads all blocks whenever the sum passes a power of two,
@@ -135,9 +135,9 @@ func (e *estimate) countPins(ctx context.Context, links []cid.Cid) error {
 	return nil
 }
 
-// recordedSize returns 0 unless c is a recursive local pin whose links have no sizes.
+// recordedSize returns 0 unless c is a recursive local pin that may have links.
 func (e *estimate) recordedSize(ctx context.Context, c cid.Cid) (uint64, error) {
-	if e.recorded == nil || !HasUnsizedLinks(c) {
+	if e.recorded == nil || c.Type() == cid.Raw {
 		return 0, nil
 	}
 	if status, err := e.pins.Status(ctx, c); status != clusterapi.IPFSPinStatusRecursive {
@@ -158,7 +158,3 @@ func (e *estimate) skipLinksOf(ctx context.Context, c cid.Cid) error {
 	}
 	return nil
 }
-
-// HasUnsizedLinks reports whether the codec of a CID allows links that do not state their sizes, as
-// dag-cbor and dag-json do.
-func HasUnsizedLinks(c cid.Cid) bool { return c.Type() != cid.Raw && c.Type() != cid.DagProtobuf }

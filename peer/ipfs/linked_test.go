@@ -160,6 +160,26 @@ func TestEstimatesOfALogStayClose(t *testing.T) {
 	}
 }
 
+// The earlier entries are absent, so an estimate that reads them fails.
+func TestEstimateTrustsNoLargeLinkButARecordedSize(t *testing.T) {
+	const claimed, recorded = 2 * maxTrustedLinkSize, 3 * maxTrustedLinkSize
+	node, ctx := newNode(t), t.Context()
+	pins, log := trustedPins(t, node), []ipld.Node{merkledag.NodeWithData([]byte("absent"))}
+	for len(log) < 3 {
+		entry := merkledag.NodeWithData([]byte("entry"))
+		testkit.Must(t, errors.Join(entry.AddRawLink("previous",
+			&ipld.Link{Cid: log[len(log)-1].Cid(), Size: claimed}), node.DAG.Add(ctx, entry)))
+		log = append(log, entry)
+	}
+	previous := pinOf(log[1], clusterapi.PinModeRecursive)
+	testkit.Must(t, pins.pinner.table.put(ctx, previous.Cid.Cid, wantedMode(previous)))
+	got, err := pins.EstimateSizeWith(ctx, pinOf(log[2], clusterapi.PinModeRecursive),
+		func(context.Context, cid.Cid) (uint64, error) { return recorded, nil })
+	if want := uint64(recorded + len(log[2].RawData())); got != want || err != nil {
+		t.Errorf("estimated %d bytes, want %d: %v", got, want, err)
+	}
+}
+
 // countingDAG counts the reads of one goroutine.
 type countingDAG struct {
 	ipld.DAGService

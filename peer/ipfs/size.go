@@ -58,8 +58,14 @@ func (p *LocalPins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, er
 	return uint64(len(node.RawData())), dags.Links(node), nil
 }
 
-// LocalLinks returns the links of a local block.
-func (p *LocalPins) LocalLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	_, links, err := p.block(ctx, c)
-	return links, err
+// LocalLinks returns the links of a local block. It reads no known leaf.
+func (p *LocalPins) LocalLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
+	if c.Type() == cid.Raw || p.store.IsLeaf(c) {
+		return nil, nil
+	}
+	node, err := p.local.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return node.Links(), nil
 }

@@ -6,6 +6,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -15,8 +16,8 @@ import (
 )
 
 // This file recognizes an append to a linked log. The new entry goes to the holders of the previous
-// one, because any other member would have to fetch the whole log. The entries form no family: many
-// unrelated records may link to one pin, and the mover must be able to spread them.
+// one, because any other member would have to fetch the whole log. Many unrelated records may link
+// to one pin too. So the entries form no family, and a crowded holder is not preferred.
 
 const (
 	// minLogBytes is the size from which a linked pin decides the holders of a new one.
@@ -28,28 +29,51 @@ const (
 // logEntry is a pinned entry of a log.
 type logEntry struct {
 	cid     clusterapi.Cid
-	holders []peer.ID // empty: every peer
+	bytes   uint64
+	holders []peer.ID // that should get the next entry; empty if every peer holds the log
 }
 
-// previousEntry returns the largest recursive pin that a stored root links to, and that has the
-// root's codec. The result is zero if there is none.
-func (p *Pinset) previousEntry(ctx context.Context, root cid.Cid) (found logEntry, _ error) {
-	if !ipfs.HasUnsizedLinks(root) {
-		return found, nil
+// previousEntry returns the pin that a stored root extends. The result is zero if there is none, or
+// if all its holders are crowded.
+func (p *Pinset) previousEntry(ctx context.Context, root cid.Cid) (logEntry, error) {
+	e, err := p.largestLinkedPin(ctx, root)
+	found := logEntry{cid: e.Cid, bytes: e.Bytes}
+	if err != nil || len(e.Pin.Allocations) == 0 {
+		return found, err
 	}
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return logEntry{}, err
+	}
+	found.holders = slices.DeleteFunc(slices.Clone(e.Pin.Allocations),
+		func(id peer.ID) bool { return cluster.IsCrowded(id, e.Bytes) })
+	if len(found.holders) == 0 {
+		return logEntry{}, nil
+	}
+	return found, nil
+}
+
+// largestLinkedPin returns the largest recursive pin that a stored root links to, or a zero entry.
+// The pin must have the root's codec, and half of the bytes that the links claim.
+func (p *Pinset) largestLinkedPin(ctx context.Context, root cid.Cid) (found pinset.Entry, _ error) {
 	links, err := p.o.Node.LocalLinks(blocks.WithoutOverflow(ctx), root)
 	if err != nil { // the fetch gets the root, or reports the failure
 		return found, nil
 	}
-	links = slices.DeleteFunc(links, func(c cid.Cid) bool { return c.Type() != root.Type() })
-	largest := uint64(minLogBytes - 1)
+	var claimed uint64
+	for _, link := range links {
+		claimed += link.Size
+	}
+	links = slices.DeleteFunc(links, func(link *ipld.Link) bool {
+		return link.Cid.Type() != root.Type() || link.Size < claimed/2
+	})
 	for _, link := range links[:min(len(links), maxLogLinks)] {
-		e, err := p.o.Consensus.Local().Entry(ctx, clusterapi.NewCid(link))
+		e, err := p.o.Consensus.Local().Entry(ctx, clusterapi.NewCid(link.Cid))
 		if err != nil {
-			return logEntry{}, err
+			return pinset.Entry{}, err
 		}
-		if size := recursiveSize(e); size > largest {
-			found, largest = logEntry{e.Cid, e.Pin.Allocations}, size
+		if size := recursiveSize(e); size >= minLogBytes && size > found.Bytes {
+			found = e
 		}
 	}
 	return found, nil

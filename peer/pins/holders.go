@@ -96,12 +96,23 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 	}
 	growing := slices.DeleteFunc(slices.Clone(step.Add), func(id peer.ID) bool {
 		// A holder of the earlier version has most blocks already.
-		return e.Family != "" && slices.Contains(request.Prefer, id) ||
-			slices.Contains(w.appendsTo.holders, id)
+		return e.Family != "" && slices.Contains(request.Prefer, id)
 	})
-	a.reserve(gathered.takeUnreserved(growing), e.Bytes)
+	a.reserveFor(w, gathered.takeUnreserved(growing), e.Bytes)
 	e.Pin.Allocations = step.Apply(pin.Holders)
 	return e, nil
+}
+
+// reserveFor reserves the bytes of a pin on new holders. The holders of a log need only those of
+// its new entry.
+func (a *Allocator) reserveFor(w Write, holders []peer.ID, bytes uint64) {
+	for _, id := range w.appendsTo.holders {
+		if i := slices.Index(holders, id); i >= 0 {
+			holders = slices.Delete(holders, i, i+1)
+			a.reserve([]peer.ID{id}, bytes-min(bytes, w.appendsTo.bytes))
+		}
+	}
+	a.reserve(holders, bytes)
 }
 
 // withSubstitutes returns an entry with the needed number of holders apart from the failing ones.

@@ -3,6 +3,7 @@ package itest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,5 +93,24 @@ func TestAppendsToALongLog(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Records that link to one pin look like appends. They must not fill its holders alone.
+func TestRecordsWithACommonLinkSpread(t *testing.T) {
+	t.Parallel()
+	c := Start(t, "--copies", "1", "--config", settingsFile(t, "storage: {max: 100MiB}"))
+	schema, err := c.Peers[0].putDAG("pin=true", fmt.Sprintf("%q", strings.Repeat("x", 20_000)))
+	testkit.Must(t, err)
+	held := make(map[string]int)
+	for i := 0; len(held) < len(c.Peers); i++ {
+		if i == 70 {
+			t.Fatalf("a peer has got none of the records: %v", held)
+		}
+		p := c.Peers[i%len(c.Peers)]
+		record, err := p.putDAG("pin=true", fmt.Sprintf(`{"schema":{"/":%q},"image":{"/":%q}}`,
+			schema, p.mustPut(t, testkit.Noise(uint64(i), 1<<20))))
+		testkit.Must(t, err)
+		held[p.holdersOf(t, record)[0]]++
 	}
 }

@@ -87,12 +87,10 @@ func (d *draft) preferred(candidates []Member, missing int) []peer.ID {
 			ids = append(ids, m.ID)
 		}
 	}
-	here, member := d.cluster.Member(d.Write.Receiver)
-	before := here.fill(-float64(d.Size)) // the receiver's disk use includes the upload
-	if !member || before > d.cluster.meanFill()+d.cluster.Tolerance/2 {
+	if d.cluster.IsCrowded(d.Write.Receiver, d.Size) { // the receiver's disk use includes the upload
 		return ids
 	}
-	return append(ids, here.ID)
+	return append(ids, d.Write.Receiver)
 }
 
 // position returns the position of a peer in a list. Unlisted peers come last.

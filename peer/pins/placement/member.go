@@ -123,6 +123,13 @@ func (c Cluster) meanFill() float64 {
 	return Member{Used: used, Size: size}.fill(0)
 }
 
+// IsCrowded reports whether a peer is no member, or is clearly fuller than the mean even without
+// some bytes that it stores.
+func (c Cluster) IsCrowded(id peer.ID, without uint64) bool {
+	m, member := c.Member(id)
+	return !member || m.fill(-float64(without)) > c.meanFill()+c.Tolerance/2
+}
+
 // Uneven reports whether the fill of two members differs by more than the tolerance.
 func (c Cluster) Uneven() bool {
 	lowest, highest := 1.0, 0.0
