@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// verdict says what a peer does with a field of kubo's configuration.
+// verdict says whether a peer applies, ignores or refuses a field of kubo's configuration.
 type verdict int
 
 const (
@@ -28,7 +28,7 @@ type kuboField struct {
 	verdict verdict
 	// note continues a sentence that begins with the path, and names the alternative.
 	note string
-	// quiet lists the values that get no warning: kubo's default, and what a peer does anyway.
+	// quiet lists the values that get no warning: kubo's default, and the peer's behaviour.
 	quiet []string
 }
 

@@ -54,7 +54,7 @@ func (r *run) adoptSettings(ctx context.Context, state *kuborepo.State) error {
 	return r.noteOtherSettings(state.Config)
 }
 
-// KuboReview compares the configuration file of a repository with that of the peer's node. It
+// KuboReview compares a repository's configuration file with the peer's configuration. It
 // returns, by path, a warning for each value that has no effect in a peer, and the paths of the
 // other values that the node lacks. It leaves out kubo's defaults.
 type KuboReview func(file map[string]any,

@@ -16,7 +16,7 @@ import (
 )
 
 // Denylists are kubo's own denylists. Kubo applies them in a node's block service, path resolvers
-// and name system, so whoever replaces one of these must apply them again. The nil value has no
+// and name system, so a replacement for one of these must apply them again. The nil value has no
 // lists, and costs nothing. Any goroutine may use it.
 type Denylists struct{ blocker *nopfs.Blocker }
 

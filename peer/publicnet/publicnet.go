@@ -105,8 +105,8 @@ func strategyOf(conf *kuboconfig.Config, hasDHT bool) strategy {
 	return s
 }
 
-// inPrivate returns the part that is this package's task in a private network: what kubo would
-// leave to its own pinner and its own root of the files, which a peer does not use.
+// inPrivate returns the strategy for a private network. There kubo announces blocks, and this
+// package announces pins and files, because a peer uses neither kubo's pinner nor its files.
 func (s strategy) inPrivate() strategy {
 	if s.all {
 		return strategy{}
