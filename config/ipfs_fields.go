@@ -50,7 +50,6 @@ func noteOn(path string, verdicts ...verdict) string {
 }
 
 func refusedFields() []kuboField {
-	const oldStore = "is no longer supported by kubo: use data_dir or ipfs.Datastore.Spec"
 	return []kuboField{
 		{"Identity", managed, "is not a setting here: each peer generates its own identity and keeps " +
 			"it in the data directory", nil},
@@ -59,8 +58,6 @@ func refusedFields() []kuboField {
 		{"Provider", renamed, "is no longer read by kubo: use ipfs.Provide", nil},
 		{"Reprovider", renamed, "is no longer read by kubo: use ipfs.Provide.Strategy and " +
 			"ipfs.Provide.DHT.Interval", nil},
-		{"Datastore.Type", unusable, oldStore, nil},
-		{"Datastore.Path", unusable, oldStore, nil},
 		{"Experimental.ShardingEnabled", unusable,
 			"is no longer used: use ipfs.Import.UnixFSHAMTDirectorySizeThreshold", nil},
 		{"Experimental.StrategicProviding", unusable, "was removed: use ipfs.Provide.Enabled", nil},
@@ -93,7 +90,9 @@ func ignoredFields() []kuboField {
 		ignore("Datastore.NoSync", "a peer syncs blocks before it acknowledges a pin; for another "+
 			"store, use ipfs.Datastore.Spec", "false"),
 		ignore("Datastore.Params", "use ipfs.Datastore.Spec"),
+		ignore("Datastore.Path", "use data_dir"),
 		ignore("Datastore.StorageGCWatermark", collection, "90", "0"),
+		ignore("Datastore.Type", "use ipfs.Datastore.Spec"),
 		ignore("Experimental.GatewayOverLibp2p", "other nodes fetch blocks over HTTPS from "+
 			"gateway.public_url; see gateway.announce", "false"),
 		ignore("Experimental.P2pHttpProxy", "the gateway is no proxy; use ipfs p2p forward, with "+

@@ -52,12 +52,6 @@ func checkValues(c *kubo.Config) faults {
 			fs.causedBy(text)
 		}
 	}
-	if c.Datastore.Type != "" {
-		fs.refuseValue("ipfs.Datastore.Type")
-	}
-	if c.Datastore.Path != "" {
-		fs.refuseValue("ipfs.Datastore.Path")
-	}
 	checkNumbers(c, &fs)
 	checkCustomRouting(c, &fs)
 	return fs

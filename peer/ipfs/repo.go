@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strconv"
 
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -48,11 +49,12 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !exists {
-		err = initRepo(dir, tree)
+	first, err := withoutOldStore(tree)
+	if err == nil && !exists {
+		err = initRepo(dir, first)
 	}
 	if err == nil {
-		err = writeNodeConfig(file, tree)
+		err = writeNodeConfig(file, first)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("prepare IPFS repository %s: %w", dir, err)
@@ -66,7 +68,14 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openStores(o, packed)
+	r, err := openStores(o, packed)
+	if err != nil || reflect.DeepEqual(first, tree) {
+		return r, err
+	}
+	if err := SetConfig(r, dir, tree); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
 }
 
 // openStores opens the stores of a prepared repository. packed says whether its blocks are in

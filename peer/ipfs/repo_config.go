@@ -30,6 +30,17 @@ func SetConfig(r repo.Repo, dir string, tree map[string]any) error {
 	return nil
 }
 
+// withoutOldStore returns a configuration without Datastore.Type and Datastore.Path. Kubo accepts
+// them in an open repository, and refuses to open one that has them.
+func withoutOldStore(tree map[string]any) (map[string]any, error) {
+	conf, err := kuboconfig.FromMap(tree)
+	if err != nil || conf.Datastore.Type+conf.Datastore.Path == "" {
+		return tree, err
+	}
+	conf.Datastore.Type, conf.Datastore.Path = "", ""
+	return kuboconfig.ToMap(conf)
+}
+
 // writeNodeConfig skips an unchanged file, so that a peer starts on a full or read-only disk.
 func writeNodeConfig(file string, tree map[string]any) error {
 	var old map[string]any

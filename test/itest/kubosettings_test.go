@@ -135,3 +135,22 @@ func TestOddKuboSettingsStopNothing(t *testing.T) {
 		p.wantResponse(t, "/ipfs/"+id, http.StatusOK, "public, max-age=29030400, immutable")
 	}
 }
+
+// Kubo opens no repository with these settings. A peer starts with them, and they can be unset.
+func TestSettingsOfKubosOldStoreStopNothing(t *testing.T) {
+	t.Parallel()
+	c := Start(t, "--peers", "1", "--config", settingsFile(t, "ipfs: {Datastore.Path: /blocks}"))
+	p := c.Peers[0]
+	p.setKubo(t, "Datastore.Type", `"leveldb"`)
+	warned := []string{"Datastore.Path", "Datastore.Type"}
+	p.awaitWarnings(t, warned...)
+	c.Stop(p)
+	c.RestartReady(p)
+	p.awaitWarnings(t, append(warned, warned...)...)
+	for _, change := range []struct{ from, to string }{{`"leveldb"`, `""`}, {`""`, `"s3"`}} {
+		if text, err := p.NodeRPC("config", "Datastore.Type"); !strings.Contains(text, change.from) {
+			t.Errorf("Datastore.Type is %s, %v; want %s", text, err, change.from)
+		}
+		p.setKubo(t, "Datastore.Type", change.to)
+	}
+}

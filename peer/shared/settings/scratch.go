@@ -56,15 +56,19 @@ func runInScratchRepo(dir string, before Tree, run func(repo string)) (after Tre
 		&kuboconfig.Config{Datastore: kuboconfig.Datastore{Spec: spec}}); err != nil {
 		return nil, fmt.Errorf("make scratch repository: %w", err)
 	}
-	file := filepath.Join(dir, kuboconfig.DefaultConfigFile)
-	if err := serialize.WriteConfigFile(file, scratch); err != nil {
-		return nil, fmt.Errorf("write configuration of scratch repository: %w", err)
-	}
 	r, err := fsrepo.Open(dir) // so that it stays open between commands, like a node's
 	if err != nil {
 		return nil, fmt.Errorf("open scratch repository: %w", err)
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
+	// The settings come last, because kubo refuses to open a repository with some of them.
+	file := filepath.Join(dir, kuboconfig.DefaultConfigFile)
+	if err := serialize.WriteConfigFile(file, scratch); err != nil {
+		return nil, fmt.Errorf("write configuration of scratch repository: %w", err)
+	}
+	if err := r.SetConfigKey("Datastore.Spec", spec); err != nil { // this reads the file again
+		return nil, fmt.Errorf("load configuration of scratch repository: %w", err)
+	}
 	run(dir)
 	after, err = readRepoConfig(r, file)
 	if err != nil {
