@@ -78,6 +78,16 @@ func (q *Quotas) isProvisional(ctx context.Context, pinned clusterapi.Cid,
 	return err == nil, err
 }
 
+// HasProvisional reports whether an account with a claim on a pin has a provisional charge for it.
+func (q *Quotas) HasProvisional(ctx context.Context, e pinset.Entry) (bool, error) {
+	for _, claim := range e.Claims {
+		if marked, err := q.isProvisional(ctx, e.Cid, claim.Account); marked || err != nil {
+			return marked, err
+		}
+	}
+	return false, nil
+}
+
 // provisionalOps returns the operations that mark the unsettled charges of a pin as provisional,
 // for accounts with a limit on bytes.
 func (q *Quotas) provisionalOps(pinned clusterapi.Cid,

@@ -134,7 +134,7 @@ func claimsOnlyRoot(e pinset.Entry, who string) bool {
 }
 
 // sizesToCharge returns the bytes to charge the receiver for each CID that the giver has a claim
-// on. It measures pins that no quota has counted so far.
+// on. It measures pins that no quota has counted so far, or only provisionally.
 func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, from string,
 	to consensus.Owner) (map[clusterapi.Cid]uint64, error) {
 	sizes := make(map[clusterapi.Cid]uint64)
@@ -149,6 +149,11 @@ func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, 
 		if !slices.ContainsFunc(entry.Claims, givenBy(from)) {
 			continue
 		}
+		// The marks are read first, because a correction changes a charge and removes its mark.
+		provisional, err := a.state.Quotas.HasProvisional(ctx, entry)
+		if err != nil {
+			return nil, err
+		}
 		charges, err := a.state.Charges(ctx, c)
 		if err != nil {
 			return nil, err
@@ -162,8 +167,8 @@ func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, 
 		if direct {
 			entry.Pin.MaxDepth = 0
 		}
-		if sizes[c] == 0 && to.MaxBytes > 0 {
-			sizes[c] = a.allocator.sizeOnAnyHolder(ctx, entry.Pin)
+		if (sizes[c] == 0 || provisional && !direct) && to.MaxBytes > 0 {
+			sizes[c] = max(sizes[c], a.allocator.sizeOnAnyHolder(ctx, entry.Pin))
 		}
 	}
 	return sizes, nil

@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"testing"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -49,6 +50,42 @@ func TestHandOverChargesByMode(t *testing.T) {
 		if err != nil || moved != 1 || used.Pins != 1 || used.Bytes != sizes[c.want] {
 			t.Errorf("%s: moved %d, usage %+v, %v; want one pin of %d bytes", name, moved, used, err,
 				sizes[c.want])
+		}
+	}
+}
+
+// A provisional charge may cover only the root, so the receiver must not inherit its size.
+func TestHandOverMeasuresProvisionalCharges(t *testing.T) {
+	r, ctx := start(t), consensus.AsOperator(t.Context())
+	for _, payer := range []string{"giver", "other"} {
+		root, _ := r.addTree(payer)
+		whole, err := root.Size()
+		testkit.Must(t, err)
+		entry := pinset.Entry{Cid: clusterapi.NewCid(root.Cid())}
+		claim := func(owner, role string, mode clusterapi.PinMode) {
+			entry = entry.With(pinset.Claim{Owner: payer + owner, Account: payer + role,
+				Pin: clusterapi.PinWithOpts(entry.Cid,
+					clusterapi.PinOptions{Mode: mode, ReplicationFactorMin: -1, ReplicationFactorMax: -1})})
+		}
+		claim(payer, payer, clusterapi.PinModeDirect)
+		paid := pinset.StoredCharge{Account: payer + payer, Bytes: uint64(len(root.RawData()))}
+		testkit.Must(t, records.Commit(ctx, r.o.Consensus,
+			entry.OpsWithCharges([]pinset.StoredCharge{paid})...))
+
+		entry, err = r.o.Consensus.Local().Entry(ctx, entry.Cid)
+		testkit.Must(t, err)
+		claim("giver", "giver", clusterapi.PinModeRecursive)
+		claim(payer, payer, clusterapi.PinModeRecursive)
+		claim("third", "third", clusterapi.PinModeDirect)
+		options := consensus.CommitOptions{Payer: &consensus.Owner{Name: paid.Account, MaxBytes: whole}}
+		done, err := r.o.Consensus.Commit(ctx, options, entry.Op().WithKnownSize(whole))
+		testkit.Must(t, cmp.Or(err, done.Err()))
+
+		heir := consensus.Owner{Name: payer + "heir", MaxBytes: 1}
+		_, err = r.Accounts.HandOver(ctx, payer+"giver", heir)
+		testkit.Must(t, err)
+		if used, err := r.o.Consensus.Usage(ctx, heir.Name); err != nil || used.Bytes != whole {
+			t.Errorf("provisional charge of the %s: usage %+v, %v; want %d bytes", payer, used, err, whole)
 		}
 	}
 }
