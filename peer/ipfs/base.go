@@ -13,8 +13,8 @@ import (
 )
 
 // A new version of a website shares most of its blocks with the one before. If the node pins that
-// one, it is the base of the new pin, and a fetch visits only the blocks that differ. A pin that the
-// new one links to is a base too, such as the previous entry of a log.
+// one, it is the base of the new pin, and a fetch visits only the blocks that differ. A pin that
+// the new one links to is a base too, such as the previous entry of a log.
 //
 // The skipped blocks count as unused, so only the base protects them. The new pin therefore enters
 // the table only while the base is still there. A collection reads the table at one instant, and
