@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
@@ -66,7 +68,8 @@ func (r *rig) restoredCopy(t *testing.T) *rig {
 	return to
 }
 
-// holdings lists all claims, and the revisions of the records of names and objects.
+// holdings lists all claims, the revisions of the records of names and objects, and the roots of
+// the files. A tree's revision says nothing, because maintenance may commit the same root again.
 func (r *rig) holdings(t *testing.T) (all []string) {
 	testkit.Must(t, pins.EachSaved(operator(t), r.peer.Replicated(), func(pin backup.Pin) error {
 		for _, claim := range pin.Claims {
@@ -74,13 +77,17 @@ func (r *rig) holdings(t *testing.T) (all []string) {
 		}
 		return nil
 	}))
-	for _, in := range []string{space.Name, space.Object, space.Files} {
+	for _, in := range []string{space.Name, space.Object} {
 		values, err := r.o.State.Values(operator(t), in+"/")
 		testkit.Must(t, err)
 		for _, v := range values {
 			all = append(all, fmt.Sprint(v.Key, " at ", v.Revision))
 		}
 	}
+	testkit.Must(t, r.peer.Files().EachTree(operator(t), func(account string, root cid.Cid) error {
+		all = append(all, fmt.Sprintf("the files of %q at %s", account, root))
+		return nil
+	}))
 	return all
 }
 
