@@ -53,6 +53,9 @@ type Gateway struct {
 	TrustedHeaders   []string
 	UnlimitedClients []string
 	gatewayconf.Limits
+	WithoutKey       string
+	AllowedOrigins   []string
+	AllowedAddresses []string
 	PinnedOnly       bool
 	PublicURL        weburl.URL
 	Announce         bool

@@ -37,7 +37,7 @@ func TestDefault(t *testing.T) {
 				MinSendRate:        4096, MaxReadPause: time.Minute,
 				MaxPathLength: 8192, MaxPathDepth: 256, MaxHeaderBytes: 16384, MaxDirectoryEntries: 10000,
 			},
-			DenylistInterval: time.Hour, Announce: true, DeniedStatus: 410,
+			DenylistInterval: time.Hour, Announce: true, WithoutKey: "everything", DeniedStatus: 410,
 			CloudflareURL: "https://api.cloudflare.com/client/v4",
 		},
 		API: API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094",

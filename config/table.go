@@ -7,8 +7,8 @@ import "slices"
 // a running peer; a fixed one needs a restart. sameOn marks the settings that must agree.
 func (c *Config) table() []Setting {
 	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
-		c.Gateway.contentRows(), c.apiRows(), c.clusterRows(), c.Backup.rows(), c.Mirror.rows(),
-		c.localRows())
+		c.Gateway.accessRows(), c.Gateway.contentRows(), c.apiRows(), c.clusterRows(),
+		c.Backup.rows(), c.Mirror.rows(), c.localRows())
 }
 
 func (c *Config) processRows() []Setting {

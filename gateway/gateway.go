@@ -71,6 +71,10 @@ type Options struct {
 	// HeldOnly serves only content of this node and MemberExchange. All other content is 404 without a
 	// search.
 	HeldOnly bool
+	// Access defines which requests get which content.
+	Access Access
+	// Key returns the name of a gateway key, if it is valid. It must not block.
+	Key func(secret string) (name string, ok bool)
 	// ForBlocks marks the contexts with which blocks are fetched for visitors.
 	ForBlocks func(context.Context) context.Context
 	// WithoutGateways marks the contexts whose blocks must not be requested from other gateways.

@@ -99,6 +99,9 @@ func (noSites) IsDirect(context.Context, string) bool          { return false }
 func (noSites) Reserves(string) bool                           { return false }
 func (noSites) Wrap(next http.Handler) http.Handler            { return next }
 
+// validKey is the gateway key of the tests.
+const validKey = "valid-key"
+
 // complete fills the required options that a test has left out.
 func complete(o Options) Options {
 	o.Observe = func(h http.Handler) http.Handler { return h }
@@ -114,6 +117,9 @@ func complete(o Options) Options {
 	}
 	if o.Directory == nil {
 		o.Directory = directory{}
+	}
+	if o.Key == nil {
+		o.Key = func(secret string) (string, bool) { return "app", secret == validKey }
 	}
 	if o.Removals == nil {
 		o.Removals = func() uint64 { return 0 }

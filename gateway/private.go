@@ -27,14 +27,21 @@ func keepPrivate(next http.Handler) http.Handler {
 	})
 }
 
-func markPrivate(h http.Header) {
-	h.Set("Cache-Control", "private, no-store")
-	// A CDN prefers these to Cache-Control.
+// markUnshared keeps a response out of shared caches, whichever headers it has got from the
+// settings or from a website.
+func markUnshared(h http.Header, cacheControl string) {
+	h.Set("Cache-Control", cacheControl)
+	// A CDN or nginx prefers these to Cache-Control.
 	h.Set("Cdn-Cache-Control", "no-store")
 	h.Set("Cloudflare-Cdn-Cache-Control", "no-store")
 	h.Set("Surrogate-Control", "no-store")
-	h.Set("Vary", "*") // Cloudflare never caches such a response
+	h.Del("X-Accel-Expires")
 	h.Del("Expires")
+}
+
+func markPrivate(h http.Header) {
+	markUnshared(h, "private, no-store")
+	h.Set("Vary", "*") // Cloudflare never caches such a response
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex, nofollow")
 	// If a cache keeps the response anyway, a purge of everything must reach it.

@@ -73,6 +73,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return withSteps(http.HandlerFunc(serve),
+		hosts.takeKey,           // no log, page or foreign host gets a key
 		echoCDNCheck,            // a check of the CDN can tell fresh responses
 		keepPrivate,             // no cache or log keeps anything of a private link
 		headers(gw.HTTPHeaders), // cross-origin pages can read every response

@@ -238,6 +238,9 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.WrapNames = p.IPNS().PublicNameSystem
 	o.MemberExchange = p.API().Blocks()
 	o.HeldOnly = g.PinnedOnly
+	o.Access = gateway.Access{WithoutKey: g.WithoutKey, Origins: g.AllowedOrigins,
+		Addresses: config.Prefixes(g.AllowedAddresses)}
+	o.Key = func(string) (string, bool) { return "", false }
 	o.LandingPage = g.LandingPage
 	o.RobotsFile = g.RobotsFile
 	o.RootRedirect = g.RootRedirect
