@@ -29,6 +29,7 @@ type Config struct {
 	Cluster         Cluster
 	Backup          Backup
 	Mirror          Mirror
+	Traffic         Traffic
 	Fetch           Fetch
 	Storage         Storage
 	Log             Log

@@ -8,7 +8,7 @@ import "slices"
 func (c *Config) table() []Setting {
 	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
 		c.Gateway.accessRows(), c.Gateway.contentRows(), c.apiRows(), c.clusterRows(),
-		c.Backup.rows(), c.Mirror.rows(), c.localRows())
+		c.Backup.rows(), c.Mirror.rows(), c.Traffic.rows(), c.localRows())
 }
 
 func (c *Config) processRows() []Setting {
@@ -343,6 +343,8 @@ func sectionDoc(path string) string {
 		return "Backups of the state and all content. See docs/operate/backup.md."
 	case "mirror":
 		return "A volunteer's copy of somebody else's archive."
+	case "traffic":
+		return "Limits on the bytes that this peer sends to outsiders."
 	case "fetch":
 		return "Sources of content beside the members and the IPFS network."
 	case "storage":

@@ -139,6 +139,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 			_ = logging.SetLevels(now.Log.Level, now.Log.Levels) // already validated
 		}
 		d.peer.Tune(tuning(now))
+		d.traffic.Set(now.Traffic.Limits())
 		_ = d.updateRunFile() // maintainRunFile retries
 		useAccess()
 		d.policy.Replace(d.policyOptions(now))

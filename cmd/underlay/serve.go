@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
+	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/shared/cdn"
@@ -41,6 +42,7 @@ type daemon struct {
 	listeners *listenerSet
 	state     *peerstate.Tracker
 	meter     *meter.Meter
+	traffic   *traffic.Meter
 	writes    *proxy.Writes
 	gateway   *gateway.Gateway
 	peer      *peer.Peer
@@ -91,6 +93,8 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		d.logger.Warn("peers on other machines cannot dial this one", "reason", d.loopback)
 	}
 
+	d.openTraffic(ctx)
+	defer joinClose(&err, "traffic meter", d.traffic)
 	d.gateway = gateway.New(d.listeners.gateway, d.gatewayListenerOptions(d.conf))
 	gatewayServes := startTask(ctx, d.gateway.Serve)
 	servers := d.startServers(ctx)

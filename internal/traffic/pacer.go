@@ -1,0 +1,158 @@
+package traffic
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"time"
+)
+
+// burst is how much unused time the pacer makes up for, such as that of a late timer.
+const burst = 200 * time.Millisecond
+
+// pacer hands out the rate piece by piece. Short and long transfers each get half of it while both
+// wait. Within each half the clients take turns, and so do the transfers of one client.
+type pacer struct {
+	mu          sync.Mutex
+	rate        float64   // bytes a second; 0: no limit
+	next        time.Time // when the next piece may leave
+	short, long lane
+	lead        int         // bytes by which the short lane is ahead of the long one
+	timer       *time.Timer // runs while somebody waits
+}
+
+// lane has the waiting pieces of one kind of transfer.
+type lane struct {
+	turns   list.List // of *queue, the next client first
+	clients map[Client]*queue
+}
+
+// queue has the waiting pieces of one client.
+type queue struct {
+	client  Client
+	turn    *list.Element
+	waiters list.List // of *waiter
+}
+
+type waiter struct {
+	size    int
+	granted chan struct{}
+	queue   *queue // nil after the grant
+	place   *list.Element
+}
+
+func (p *pacer) set(rate uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.rate != float64(rate) {
+		p.rate, p.next = float64(rate), time.Now()
+		p.grant()
+	}
+}
+
+// wait returns when a piece may leave, or with the cause of ctx's end.
+func (p *pacer) wait(ctx context.Context, c Client, isLong bool, size int) error {
+	l := &p.short
+	if isLong {
+		l = &p.long
+	}
+	p.mu.Lock()
+	if p.isEmpty() && p.spend(size) {
+		p.mu.Unlock()
+		return nil
+	}
+	w := l.add(c, size)
+	p.grant()
+	p.mu.Unlock()
+	select {
+	case <-w.granted:
+		return nil
+	case <-ctx.Done():
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		l.remove(w)
+		return context.Cause(ctx)
+	}
+}
+
+func (p *pacer) isEmpty() bool { return p.short.turns.Len()+p.long.turns.Len() == 0 }
+
+// spend uses up the time for a piece, unless it is too early.
+func (p *pacer) spend(size int) bool {
+	if p.rate == 0 {
+		return true
+	}
+	now := time.Now()
+	if p.next.After(now) {
+		return false
+	}
+	if earliest := now.Add(-burst); p.next.Before(earliest) {
+		p.next = earliest
+	}
+	p.next = p.next.Add(time.Duration(float64(size) / p.rate * float64(time.Second)))
+	return true
+}
+
+// grant releases the pieces that are due, and sets the timer for the next one.
+func (p *pacer) grant() {
+	for !p.isEmpty() {
+		l, sign := &p.short, 1
+		switch {
+		case p.short.turns.Len() == 0:
+			l, sign = &p.long, 0
+		case p.long.turns.Len() == 0:
+			sign = 0
+		case p.lead > 0:
+			l, sign = &p.long, -1
+		}
+		q := l.turns.Front().Value.(*queue)
+		w := q.waiters.Front().Value.(*waiter)
+		if !p.spend(w.size) {
+			p.grantLater()
+			return
+		}
+		p.lead += sign * w.size
+		l.turns.MoveToBack(q.turn)
+		l.remove(w)
+		close(w.granted)
+	}
+}
+
+func (p *pacer) grantLater() {
+	if p.timer != nil {
+		p.timer.Reset(time.Until(p.next))
+		return
+	}
+	p.timer = time.AfterFunc(time.Until(p.next), func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.grant()
+	})
+}
+
+func (l *lane) add(c Client, size int) *waiter {
+	q := l.clients[c]
+	if q == nil {
+		if l.clients == nil {
+			l.clients = make(map[Client]*queue)
+		}
+		q = &queue{client: c}
+		q.turn = l.turns.PushBack(q)
+		l.clients[c] = q
+	}
+	w := &waiter{size: size, granted: make(chan struct{}), queue: q}
+	w.place = q.waiters.PushBack(w)
+	return w
+}
+
+func (l *lane) remove(w *waiter) {
+	q := w.queue
+	if q == nil {
+		return
+	}
+	w.queue = nil
+	if q.waiters.Remove(w.place); q.waiters.Len() == 0 {
+		l.turns.Remove(q.turn)
+		delete(l.clients, q.client)
+	}
+}
