@@ -35,6 +35,19 @@ func (g Grant) CreatesBuckets() bool {
 	return !g.ObjectsOnly && (has("admin") || has("add") && has("pin"))
 }
 
+// GatewayKey is a named key of the public gateway. It is valid nowhere else.
+type GatewayKey struct {
+	Name      string    `json:"name"`
+	Created   time.Time `json:"created"`
+	CreatedBy string    `json:"created_by"`
+	Key       string    `json:"key,omitempty"` // the secret, only in the response that creates it
+}
+
+// GatewayKeyRequest creates a gateway key.
+type GatewayKeyRequest struct {
+	Name string `json:"name"`
+}
+
 // Self is the identity of the caller, the response to GET /access/self.
 type Self struct {
 	Kind    string    `json:"kind"` // token, user, settings, metrics, kubo, certificate or anybody

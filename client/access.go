@@ -43,6 +43,22 @@ func (c *Client) Revoke(ctx context.Context, kind Credentials, id string, force 
 	return c.do(ctx, route("DELETE "+string(kind)+"/{}", id).flag("force", force))
 }
 
+// CreateGatewayKey creates a key of the public gateway. Only this result contains its secret.
+func (c *Client) CreateGatewayKey(ctx context.Context, name string) (api.GatewayKey, error) {
+	return call[api.GatewayKey](ctx, c,
+		route("POST /access/gatewaykeys").withBody(api.GatewayKeyRequest{Name: name}))
+}
+
+// GatewayKeys lists the keys of the public gateway, without their secrets.
+func (c *Client) GatewayKeys(ctx context.Context) ([]api.GatewayKey, error) {
+	return call[[]api.GatewayKey](ctx, c, route("GET /access/gatewaykeys"))
+}
+
+// RevokeGatewayKey revokes the gateway key with a name on all peers.
+func (c *Client) RevokeGatewayKey(ctx context.Context, name string) error {
+	return c.do(ctx, route("DELETE /access/gatewaykeys/{}", name))
+}
+
 // Self returns the identity that the peer derives from the client's credentials.
 func (c *Client) Self(ctx context.Context) (api.Self, error) {
 	return call[api.Self](ctx, c, route("GET /access/self"))

@@ -1286,6 +1286,45 @@ paths:
       responses:
         "204": { description: No peer accepts the key any more. }
         "404": { $ref: "#/components/responses/Error" }
+  /access/gatewaykeys:
+    get:
+      operationId: gatewayKeys
+      summary: List the keys of the public gateway without their secrets.
+      responses:
+        "200":
+          description: The keys.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/GatewayKey" } } }
+        "401": { $ref: "#/components/responses/Error" }
+    post:
+      operationId: makeGatewayKey
+      summary: Create a gateway key. Only this answer contains its secret.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: { type: string, description: "1 to 64 letters, digits, dots, hyphens and underscores." }
+      responses:
+        "201":
+          description: The key.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/GatewayKey" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /access/gatewaykeys/{name}:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    delete:
+      operationId: revokeGatewayKey
+      summary: Revoke a gateway key on all peers. Running requests finish.
+      responses:
+        "204": { description: No peer with a leader accepts the key any more. }
+        "404": { $ref: "#/components/responses/Error" }
   /access/tokens:
     get:
       operationId: tokens
@@ -2433,6 +2472,15 @@ components:
         secret: { type: string, description: The secret of a new S3 key. }
         endpoint: { type: string, description: The URL at which to use a new S3 key. }
         region: { type: string, description: The region in which to use a new S3 key. }
+    GatewayKey:
+      type: object
+      required: [name, created, created_by]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        created: { type: string, format: date-time }
+        created_by: { type: string }
+        key: { type: string, description: "The secret, only in the answer that creates it." }
     S3Wish:
       type: object
       description: Also takes the fields of Wish. By default the key has the scopes add and pin, and acts for the caller's account.

@@ -40,7 +40,7 @@ func (g *Guard) routes() []access.Route {
 		{Pattern: "GET /access/tenants", Handle: ok(g.tenants)},
 		{Pattern: "PUT /access/tenants", Handle: ok(withBody(g.setTenants))},
 	}...)
-	return slices.Concat(routes,
+	return slices.Concat(routes, g.gatewayKeyRoutes(),
 		collection{g, tokenKeys, withBody(g.makeToken)}.routesAt("/access/tokens"),
 		collection{g, userKeys, withBody(g.makeUser)}.routesAt("/access/users"),
 		collection{g, s3Keys, withBody(g.makeS3Key)}.routesAt("/access/s3keys"))

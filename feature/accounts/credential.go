@@ -82,7 +82,12 @@ func (c *credential) expired(now time.Time) bool {
 type snapshot struct {
 	byKey    map[string]*credential
 	accounts map[string]*account // keyed by account ID
-	// exists is true if the cluster has a credential other than S3 keys, even an unreadable one.
+
+	gatewayKeys  map[string]gatewayKey        // keyed by name; includes the revoked ones
+	gatewayNames map[[sha256.Size]byte]string // the names of the valid gateway keys, by hash
+
+	// exists is true if the cluster has a credential other than S3 keys and gateway keys, even an
+	// unreadable one.
 	exists     bool
 	tenancy    tenancy
 	unreadable map[string]bool // the keys of the records that this build cannot read
@@ -97,6 +102,7 @@ func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
 	}}
 	s.unreadable = make(map[string]bool)
+	s.gatewayKeys, s.gatewayNames = make(map[string]gatewayKey), make(map[[sha256.Size]byte]string)
 	s.unchanged = pinset.RequirePrefixOp(space.Access, values)
 	var faults []error
 	for _, v := range values {
@@ -119,6 +125,8 @@ func (s *snapshot) add(v pinset.Value) error {
 			s.tenancy.ByAdmin = true
 			return err
 		}
+	case strings.HasPrefix(v.Key, gatewayKeys):
+		return s.addGatewayKey(v)
 	case isAccount:
 		a, err := records.JSON[account](version).Decode(v.Data)
 		if err != nil {

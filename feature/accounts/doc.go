@@ -16,6 +16,7 @@
 //   - A session is a browser's sign-in to the console, which a cookie proves.
 //   - The provider is the OpenID Connect server, and the issuer is its URL. UserInfo is its
 //     endpoint for claims. Dex, Entra, Keycloak and Okta are such providers.
+//   - A gateway key only opens the public gateway. It has a name, but no account and no scopes.
 //   - An edit is the set of changes to credentials and accounts that one commit makes.
 //   - Tenancy is the mode in which accounts are tenants. The tenancy record says who turned it on.
 //   - A kubo authorization, or kubo user, is an entry of kubo's setting API.Authorizations.

@@ -123,8 +123,8 @@ func (g *Guard) Configured() bool {
 	return g.settings.Load().admin != nil || g.hasCredentials()
 }
 
-// hasCredentials reports whether any credential exists besides the admin token, the metrics token
-// and S3 keys.
+// hasCredentials reports whether any credential exists besides the admin token, the metrics token,
+// S3 keys and gateway keys.
 func (g *Guard) hasCredentials() bool {
 	return len(g.kuboUsers()) > 0 || g.registry.hasCredentials()
 }

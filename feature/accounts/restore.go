@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -51,6 +52,8 @@ func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore
 	return func(_ context.Context, c *restore.Change) error {
 		switch {
 		case c.Key == changeKey && c.Saved.Exists:
+		case strings.HasPrefix(c.Key, gatewayKeys):
+			restoreGatewayKey(c, closed)
 		case c.Current.Exists:
 			c.KeepCurrent()
 			if isCredential(c.Key) && !c.Saved.Exists {
@@ -66,9 +69,30 @@ func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore
 	}
 }
 
+// restoreGatewayKey keeps the cluster's record of a gateway key, even that of a revoked one. If
+// closed is set, it adds no saved key either.
+func restoreGatewayKey(c *restore.Change, closed bool) {
+	if !c.Current.Exists && !closed {
+		return
+	}
+	c.KeepCurrent()
+	// A missing or unreadable record decodes to a key that is not valid.
+	current, _ := records.JSON[gatewayKey](version).Decode(c.Current.Data)
+	saved, _ := records.JSON[gatewayKey](version).Decode(c.Saved.Data)
+	switch name := strings.TrimPrefix(c.Key, gatewayKeys); {
+	case bytes.Equal(current.Hash, saved.Hash):
+	case current.valid():
+		c.NoteKept("gateway keys", name)
+	default:
+		c.NoteKept("revocations of gateway keys", name)
+	}
+}
+
+// isCredential reports whether a record is a credential that acts for an account.
 func isCredential(key string) bool {
-	return slices.ContainsFunc([]string{tokenKeys, userKeys, personKeys, s3Keys},
-		func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+	return !strings.HasPrefix(key, gatewayKeys) &&
+		slices.ContainsFunc([]string{tokenKeys, userKeys, personKeys, s3Keys},
+			func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
 // credentialSummary has the fields that all formats of a credential share.

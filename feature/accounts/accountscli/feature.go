@@ -1,4 +1,4 @@
-// Package accountscli has the commands token, user and account.
+// Package accountscli has the commands token, user, account and gateway.
 //
 // A credential, or grant, is a token, a user or an S3 key. [Credentials] has the commands that all
 // three kinds share.
@@ -10,12 +10,12 @@ import (
 	"github.com/underlay/underlay/cli"
 )
 
-// Feature returns the commands for tokens, users and accounts.
+// Feature returns the commands for tokens, users, accounts and gateway keys.
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
 			cli.AddEveryday(root, cli.GroupAccess, tokenCommand(g), userCommand(g))
-			cli.AddToGroup(root, cli.GroupAccess, accountCommand(g))
+			cli.AddToGroup(root, cli.GroupAccess, accountCommand(g), gatewayCommand(g))
 		},
 	}
 }
