@@ -240,7 +240,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.HeldOnly = g.PinnedOnly
 	o.Access = gateway.Access{WithoutKey: g.WithoutKey, Origins: g.AllowedOrigins,
 		Addresses: config.Prefixes(g.AllowedAddresses)}
-	o.Key = func(string) (string, bool) { return "", false }
+	o.Key = d.guard.GatewayKey
 	o.LandingPage = g.LandingPage
 	o.RobotsFile = g.RobotsFile
 	o.RootRedirect = g.RootRedirect
