@@ -43,8 +43,10 @@ func TestHeadersOfAllResponses(t *testing.T) {
 		if c.status == 304 {
 			header = append(header, "If-None-Match", "*")
 		}
-		got := ask(t, c.method, g.url+c.path, header...)
-		for c.status == 429 && got.StatusCode != 429 {
+		var got reply
+		if c.status == 429 {
+			got = floodUntilRefused(t, g.url+c.path, header...)
+		} else {
 			got = ask(t, c.method, g.url+c.path, header...)
 		}
 		exposed := strings.Split(got.Header.Get("Access-Control-Expose-Headers"), ", ")

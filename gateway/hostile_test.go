@@ -228,14 +228,16 @@ func TestClientsAreLimited(t *testing.T) {
 		}
 		return seen
 	}
-	if seen := count(root.String(), "192.0.2.1"); seen[200] < 5 || seen[429] < 10 {
-		t.Errorf("one client: %v", seen)
-	}
+	floodUntilRefused(t, g.url+root.String(), "X-Forwarded-For", "192.0.2.1")
+	began := time.Now()
 	if seen := count("/healthz", "192.0.2.2"); seen[200] != 50 {
 		t.Errorf("health checks: %v", seen)
 	}
 	if seen := count(root.String(), ""); seen[200] != 50 {
 		t.Errorf("the balancer itself: %v", seen)
+	}
+	if took := time.Since(began); took >= 45*time.Second {
+		t.Errorf("the health checks and the balancer's requests took %s, as if they had waited", took)
 	}
 	if got := ask(t, "GET", g.url+root.String(), "X-Forwarded-For",
 		"192.0.2.3"); got.StatusCode != 200 {

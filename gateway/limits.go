@@ -73,13 +73,12 @@ func writeTimeout(l Limits) time.Duration {
 }
 
 // limits returns the limits on requests.
-func (g *Gateway) limits(o Options, p provider) *limits.Options {
+func (g *Gateway) limits(o Options) *limits.Options {
 	return &limits.Options{Limits: o.Limits, SendTimeout: writeTimeout(o.Limits), Stop: g.stopping,
 		Client: func(r *http.Request) (netip.Addr, bool) {
 			c := o.Trust.Client(r)
 			return c.Key(), !c.Proxy && !o.isUnlimited(c.Addr)
 		},
-		MayWait:    p.serves, // after a 429, kubo may never finish its download
 		Prefetcher: g.prefetcher,
 		OnRefusal:  func(kind limits.Kind) { g.refusals.WithLabelValues(string(kind)).Inc() },
 	}

@@ -28,7 +28,12 @@ func TestRefusalsAreCounted(t *testing.T) {
 	}
 	limited := 0
 	for range 20 {
-		if ask(t, "GET", g.url+"/").StatusCode == http.StatusTooManyRequests {
+		res, err := http.Post(g.url, "text/plain", strings.NewReader("an upload does not wait"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = res.Body.Close()
+		if res.StatusCode == http.StatusTooManyRequests {
 			limited++
 		}
 	}

@@ -49,7 +49,7 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 		return nil, err
 	}
 	provider := newProvider(o, cfg.Gateway, hosts)
-	limit := g.limits(o, provider)
+	limit := g.limits(o)
 	others, err := otherPaths(o, cfg, public.uncachedWhileUnknown(c.Pages),
 		limit.Concurrency(newRouting(o, hosts, provider)))
 	if err != nil {

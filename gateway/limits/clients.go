@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"time"
-
-	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -19,10 +17,15 @@ const (
 	drainBytes   = 64 << 10
 )
 
-// Clients passes requests to next while each client stays within its limits. It refuses others with
-// 400, 414, or 429 and a time to retry. It disconnects readers below the minimum rate.
+// Clients passes requests to next while each client stays within its limits. A bounded number of
+// further requests wait, because a browser never repeats a refused one. Clients refuses the others
+// with 400, 414, or 429 and a time to retry. It disconnects readers below the minimum rate.
 func (o *Options) Clients(next http.Handler) http.Handler {
-	return o.clients(newClientTable(float64(o.ClientRate), o.ClientBurst, o.ClientRequests), next)
+	table := newClientTable(float64(o.ClientRate), o.ClientBurst, o.ClientRequests)
+	if o.MaxConnections > 0 { // the server cannot replace the connection of a waiting request
+		table.freePlaces = min(table.freePlaces, o.MaxConnections/2)
+	}
+	return o.clients(table, next)
 }
 
 func (o *Options) clients(table *clientTable, next http.Handler) http.Handler {
@@ -33,15 +36,18 @@ func (o *Options) clients(table *clientTable, next http.Handler) http.Handler {
 			return
 		}
 		if key, limited := o.Client(r); limited {
-			v, wait, why := table.enter(key, time.Now(), o.MayWait != nil && o.MayWait(r))
+			v, place, why := table.enter(key, time.Now(), mayWait(r))
+			if place != nil {
+				why = table.await(r.Context(), o.Stop, v, place)
+				if why != nil && r.Context().Err() != nil {
+					panic(http.ErrAbortHandler) // the client has gone, and must not get an empty 200
+				}
+			}
 			if why != nil {
 				o.refuse(w, why)
 				return
 			}
 			defer table.leave(v)
-			if wait > 0 && !syncs.Sleep(r.Context(), wait) {
-				panic(http.ErrAbortHandler) // the client has gone, and must not get an empty 200
-			}
 		}
 		if o.MinSendRate > 0 {
 			p := &pacedWriter{ResponseWriter: w, rate: float64(o.MinSendRate), grace: o.MaxReadPause,
@@ -51,6 +57,12 @@ func (o *Options) clients(table *clientTable, next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// mayWait reports whether a request may wait in its client's queue. The body of an upload would
+// take memory meanwhile, and would hide that the client has gone.
+func mayWait(r *http.Request) bool {
+	return r.ContentLength == 0 || r.Method == http.MethodGet || r.Method == http.MethodHead
 }
 
 // checkURL returns a refusal if the request's URL is too long or too deep, or nil.

@@ -98,29 +98,6 @@ func TestRateOfAClient(t *testing.T) {
 	}
 }
 
-func TestRequestsOfAClientInProgress(t *testing.T) {
-	o := unlimited()
-	o.ClientRequests = 1
-	entered, proceed := make(chan struct{}), make(chan struct{})
-	h := o.Clients(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		entered <- struct{}{}
-		<-proceed
-	}))
-	ended := make(chan struct{})
-	go func() { defer close(ended); get(h, "/", "192.0.2.1") }()
-	<-entered
-	if got := get(h, "/", "192.0.2.1"); got.StatusCode != 429 || got.Header.Get("Retry-After") != "1" {
-		t.Errorf("a second request: status %d, Retry-After %q", got.StatusCode,
-			got.Header.Get("Retry-After"))
-	}
-	close(proceed)
-	<-ended
-	go func() { <-entered }()
-	if got := get(h, "/", "192.0.2.1"); got.StatusCode != 200 {
-		t.Errorf("after the first has ended: status %d", got.StatusCode)
-	}
-}
-
 func TestClientsAreForgotten(t *testing.T) {
 	table := newClientTable(1.0/3600, 1, 0)
 	table.maxIdle = 100
@@ -280,27 +257,4 @@ type slowWriter struct {
 func (s *slowWriter) Write(b []byte) (int, error) {
 	<-time.After(s.delay)
 	return len(b), nil
-}
-
-// A request that waits keeps the client's rate, and waits for a bounded time.
-func TestWaitForATurn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := withLimits(bounds{ClientRate: 2, ClientBurst: 1})
-		o.MayWait = func(r *http.Request) bool { return r.URL.Path == "/block" }
-		h, began := o.Clients(hello()), time.Now()
-		statuses := make(chan int)
-		for range 12 {
-			go func() { statuses <- get(h, "/block", "192.0.2.1").StatusCode }()
-		}
-		count := make(map[int]int)
-		for range 12 {
-			count[<-statuses]++
-		}
-		if took := time.Since(began); count[200] != 11 || count[429] != 1 || took != maxRateDelay {
-			t.Errorf("got the statuses %v in %s, want 11 of 200 and one 429 in %s", count, took, maxRateDelay)
-		}
-		if got := get(h, "/page", "192.0.2.1").StatusCode; got != 429 {
-			t.Errorf("another request gets %d, want 429", got)
-		}
-	})
 }

@@ -49,8 +49,7 @@ func newLimiter(o *Options, stallTimeout time.Duration, next http.Handler) *limi
 				o.MaxResponseSize)},
 		broken: &refusal{kind: KindBroken, status: http.StatusBadGateway,
 			reason: "A part of this content could not be read."},
-		stopped: &refusal{kind: KindStopped, status: http.StatusServiceUnavailable, retry: time.Second,
-			reason: "This peer is stopping and no longer waits for this content."},
+		stopped: stoppedRefusal(),
 	}
 }
 

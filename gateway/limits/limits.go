@@ -5,10 +5,11 @@
 // for a refusal and when to retry.
 //
 // There are two steps. Clients is the outer one. It checks the shape of requests, counts them by
-// client, and requires a minimum read rate. Concurrency directly wraps the expensive handler,
-// behind any cache. It bounds the number of concurrent requests and their wait for content. When
-// all slots are taken, a new request preempts a stalled one, starting with the client with the most
-// slots. Requests for unavailable content thus cannot block others.
+// client, queues a bounded number of those beyond a client's limits, and requires a minimum read
+// rate. Concurrency directly wraps the expensive handler, behind any cache. It bounds the number of
+// concurrent requests and their wait for content. When all slots are taken, a new request preempts
+// a stalled one, starting with the client with the most slots. Requests for unavailable content
+// thus cannot block others.
 //
 // A bounded number of fetches continue after their requests have timed out; see Prefetch.
 //
@@ -28,17 +29,15 @@ import (
 	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
-// Options configure both steps. All fields but MayWait are required.
+// Options configure both steps. All fields are required.
 type Options struct {
 	gatewayconf.Limits // with the node's settings filled in for unset limits
 
 	// Client returns the key by which a request is counted, and whether per-client limits apply.
 	Client func(r *http.Request) (key netip.Addr, limited bool)
-	// MayWait reports whether a request above the client's rate is delayed, instead of getting a 429.
-	MayWait func(r *http.Request) bool
 	// SendTimeout bounds the time for sending the first bytes; 0: no limit.
 	SendTimeout time.Duration
-	// When Stop is cancelled, requests waiting for content fail with 503.
+	// When Stop is cancelled, waiting requests fail with 503.
 	Stop context.Context
 	// OnRefusal is called for each refusal.
 	OnRefusal func(Kind)
@@ -89,6 +88,12 @@ type refusal struct {
 	status int
 	reason string
 	retry  time.Duration // when to retry; 0: never
+}
+
+// stoppedRefusal returns the refusal for the requests that are waiting when Options.Stop ends.
+func stoppedRefusal() *refusal {
+	return &refusal{kind: KindStopped, status: http.StatusServiceUnavailable, retry: time.Second,
+		reason: "This peer is stopping and no longer waits for this content."}
 }
 
 // Error implements error.

@@ -50,6 +50,7 @@ func attacks() []attack {
 		{"deep DAG", attackDeepDAG},
 		{"cut connections", attackCutConnections},
 		{"garbage", attackGarbage},
+		{"flood", attackFlood},
 	}
 }
 

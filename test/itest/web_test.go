@@ -109,9 +109,10 @@ func fetchFromApp(b *browser.Tab, c *Cluster, cache *CDN) {
 		got[2] != "ipfs://"+cid {
 		b.T.Errorf("the app got %q, want the content and its headers", got)
 	}
+	// Other requests would wait for the rate.
 	refused := fmt.Sprintf(`(async () => {
 		for (let n = 0; n < 3000; n++) {
-			const r = await fetch(%q + '?n=' + n)
+			const r = await fetch(%q, {method: 'POST', body: 'an upload'})
 			if (r.status != 200) return [r.status + '', r.headers.get('Retry-After')]
 		}
 	})()`, url)
