@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/underlay/underlay/gateway/headerhook"
 	"github.com/underlay/underlay/internal/cachetag"
 )
 
@@ -22,7 +23,7 @@ func echoCDNCheck(next http.Handler) http.Handler {
 		// After a 304, a cache may serve its old copy with the old nonce.
 		r.Header.Del("If-None-Match")
 		r.Header.Del("If-Modified-Since")
-		serveWithHeaderHook(next, w, r, func(h http.Header) {
+		headerhook.Serve(next, w, r, func(h http.Header) {
 			h.Set(cachetag.CheckHeader, nonce[0]+" "+strings.Join(h["Cache-Control"], ", "))
 		})
 	})

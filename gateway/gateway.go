@@ -73,6 +73,7 @@ type Options struct {
 	HeldOnly bool
 	// Access defines which requests get which content.
 	Access Access
+	Pins   Pins
 	// Key returns the name of a gateway key, if it is valid. It must not block.
 	Key func(secret string) (name string, ok bool)
 	// ForBlocks marks the contexts with which blocks are fetched for visitors.

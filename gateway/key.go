@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/gateway/headerhook"
 	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
@@ -30,7 +31,7 @@ func (h hostRules) takeKey(next http.Handler) http.Handler {
 			return
 		}
 		keys := moveKeys(r)
-		serveWithHeaderHook(next, w, r, func(header http.Header) {
+		headerhook.Serve(next, w, r, func(header http.Header) {
 			if to := header.Get("Location"); keys != "" && to != "" && h.staysHere(r, to) {
 				header.Set("Location", withParameters(to, keys))
 				markUnshared(header, "private, no-store") // a cache may ignore the query

@@ -118,6 +118,9 @@ func complete(o Options) Options {
 	if o.Directory == nil {
 		o.Directory = directory{}
 	}
+	if o.Pins == nil {
+		o.Pins = &pinList{}
+	}
 	if o.Key == nil {
 		o.Key = func(secret string) (string, bool) { return "app", secret == validKey }
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/underlay/underlay/gateway/headerhook"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/gatewayconf"
@@ -23,7 +24,7 @@ func keepPrivate(next http.Handler) http.Handler {
 			return
 		}
 		r.RequestURI, _, _ = strings.Cut(r.RequestURI, "?")
-		serveWithHeaderHook(next, w, r, markPrivate)
+		headerhook.Serve(next, w, r, markPrivate)
 	})
 }
 

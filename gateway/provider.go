@@ -10,6 +10,8 @@ import (
 	"github.com/ipfs/kubo/config"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
 // largestNodeBlock is the size of the largest block that other nodes fetch.
@@ -39,6 +41,7 @@ func newProvider(o Options, gw config.Gateway, hosts hostRules) provider {
 		return provider{}
 	}
 	if most := o.Limits.MaxResponseSize; most > 0 && most < largestNodeBlock || gw.NoFetch ||
+		o.Access.WithoutKey == gatewayconf.Nothing ||
 		!hosts.serves(canonicalHost(u.Host), "/ipfs") {
 		return provider{}
 	}

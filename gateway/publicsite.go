@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
 
+	"github.com/underlay/underlay/gateway/headerhook"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -80,7 +81,7 @@ func (s *publicSite) uncachedWhileUnknown(pages http.Handler) http.Handler {
 			pages.ServeHTTP(w, r)
 			return
 		}
-		serveWithHeaderHook(pages, w, r, func(h http.Header) { h.Set("Cache-Control", "no-store") })
+		headerhook.Serve(pages, w, r, func(h http.Header) { h.Set("Cache-Control", "no-store") })
 	})
 }
 

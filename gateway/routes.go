@@ -57,17 +57,21 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 	}
 	names := newLocator(o, c.Backend, hosts, provider, public, others)
 	c.Prefetch = limit.Prefetch
+	entry := newGate(o, cfg.Gateway)
+	if !entry.isOpen() {
+		c.Admit = entry.admit
+	}
 	files, err := content.New(c)
 	if err != nil {
 		return nil, err
 	}
-	return &setup{o, g.handler(o, cfg.Gateway, c.Pages, names, limit, files), c.Cache, provider,
-		public}, nil
+	return &setup{o, g.handler(o, cfg.Gateway, c.Pages, names, limit, entry, files), c.Cache,
+		provider, public}, nil
 }
 
 // handler lists the steps of a request.
 func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names locator,
-	limit *limits.Options, files *content.Handler) http.Handler {
+	limit *limits.Options, entry *gate, files *content.Handler) http.Handler {
 	hosts := names.hosts
 	privateLinks := names.privateLinks(o.Private, limit.Concurrency)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
@@ -85,6 +89,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		limit.Clients,           // each client has limits
 		catchUp(o.Sites),        // acknowledged names and denials are in force
 		o.Sites.Wrap,            // certificate challenges, domain checks, HTTPS
+		entry.requireKey,        // a closed gateway serves strangers only private links
 		// Cached files skip the steps below, if the host needs no lookup or is a known name.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			if hosts.servesFiles(r) {

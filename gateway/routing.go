@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/underlay/underlay/gateway/content"
+	"github.com/underlay/underlay/gateway/headerhook"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/cachetag"
 )
@@ -67,7 +68,7 @@ func newRouting(o Options, hosts hostRules, p provider) http.Handler {
 			r.Header.Set("Accept", "application/json") // one format, because many CDNs ignore Vary
 		}
 		tags.Write()
-		serveWithHeaderHook(boxos, retryableWriter{w}, r, cacheBriefly)
+		headerhook.Serve(boxos, retryableWriter{w}, r, cacheBriefly)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
@@ -22,8 +23,8 @@ import (
 // network. A nil addr removes it.
 func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node, addr) }
 
-// Directory answers routing queries from outside the cluster: which nodes have a block, and where
-// they are. It never queries the public network, and needs no leader.
+// Directory answers queries from outside the cluster: which CIDs are pins, which nodes have a
+// block, and where they are. It never queries the public network, and needs no leader.
 type Directory struct{ p *Peer }
 
 // Directory returns the cluster's Directory, which answers routing queries.
@@ -61,6 +62,47 @@ func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
 		claims = append(claims, entry.Claims...)
 	}
 	return len(claims) > 0 && !slices.ContainsFunc(claims, isPublic), nil
+}
+
+// IsPin reports whether this peer's applied state has a pin with a public claim on either version
+// of a CID.
+func (d Directory) IsPin(ctx context.Context, c cid.Cid) (bool, error) {
+	versions := []cid.Cid{c}
+	if p := c.Prefix(); p.Version == 0 {
+		versions = append(versions, cid.NewCidV1(cid.DagProtobuf, c.Hash()))
+	} else if v0, err := cid.Cast(c.Hash()); err == nil && v0.Version() == 0 && v0.Type() == p.Codec {
+		versions = append(versions, v0)
+	}
+	for _, version := range versions {
+		entry, err := d.p.consensus.Local().Entry(ctx, clusterapi.NewCid(version))
+		if err != nil {
+			return false, fmt.Errorf("read the claims on %s: %w", version, err)
+		}
+		if slices.ContainsFunc(entry.Claims, isPublic) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// Applied returns a number that changes after each change of this peer's applied state.
+func (d Directory) Applied() uint64 { return d.p.consensus.Applied() }
+
+// catchUpTimeout bounds CatchUp. It covers a usual election.
+const catchUpTimeout = 3 * time.Second
+
+// CatchUp waits until this peer has applied all acknowledged pins. Without a leader it returns nil,
+// and the last known pins apply.
+func (d Directory) CatchUp(ctx context.Context) error {
+	if !d.p.consensus.HasLeader() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if err := d.p.consensus.Barrier(ctx); err != nil && d.p.consensus.HasLeader() {
+		return fmt.Errorf("catch up with the pins: %w", err)
+	}
+	return nil
 }
 
 // Addrs returns the public addresses of a live member's node. It returns none for other nodes, or

@@ -247,6 +247,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.CodecConversion = g.CodecConversion
 	o.RoutingAPI = g.RoutingAPI
 	o.Directory = p.Directory()
+	o.Pins = p.Directory()
 	if g.Announce {
 		o.ProviderURL = string(g.PublicURL)
 	}

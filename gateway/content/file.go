@@ -159,7 +159,7 @@ func (cr *contentRequest) sendPart(a *hot.Response, r byteRange, status int, loc
 			begun = true
 			h := cr.setHeader(nil)
 			switch whole := int64(len(piece)) == r.length; {
-			case whole && local: // no timeout replaces such a response
+			case whole && local && cr.hook == nil: // no timeout replaces such a response
 				httpserver.GatherHeader(cr.r, h, a.Header)
 			case whole && r.length <= smallResponse:
 				httpserver.Gather(cr.r)

@@ -40,8 +40,8 @@ import (
 	"github.com/underlay/underlay/internal/webget"
 )
 
-// Options configure a handler. Only PageSize and FixedHeaders may be zero. Blocks, both backends
-// and Cache must refuse the blocks and names that Policy denies.
+// Options configure a handler. Only Admit, PageSize and FixedHeaders may be zero. Blocks, both
+// backends and Cache must refuse the blocks and names that Policy denies.
 type Options struct {
 	Config         boxo.Config // must allow all formats for all hosts; see Origin.Trustless
 	Blocks         blockservice.BlockService
@@ -55,6 +55,9 @@ type Options struct {
 
 	// MaxNameTTL, if positive, limits how long caches may keep the responses under any name.
 	MaxNameTTL time.Duration
+
+	// Admit decides whether a request gets a root, or returns its refusal; nil: all requests do.
+	Admit func(*http.Request, Root) (Admission, error)
 
 	Names     Names
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
@@ -127,7 +130,7 @@ func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPat
 	key := cr.key()
 	key.Path = contentPath
 	a, ok := h.o.Cache.Response(key)
-	if !ok {
+	if !ok || cr.admitCached(contentPath) != nil { // Serve refuses, once this peer has caught up
 		return false
 	}
 	began := time.Now()
@@ -168,6 +171,8 @@ func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, r *http.Re
 		}
 		cr.sent.status = statusOf(err)
 		http.Error(w, err.Error(), cr.sent.status)
+	} else if cr.hook != nil {
+		cr.hook.Apply()
 	}
 	h.meter.observeResponse(h.meter.seriesFor(r.URL.Path), cr.sent, began)
 	return cr
@@ -186,22 +191,14 @@ func (cr *contentRequest) serve() error {
 		return err
 	}
 	if cr.format == "ipns-record" {
-		return cr.serveWithBoxo()
+		return cr.serveRecord()
 	}
 	// Other requests share their loads with visitors, so the header must not affect them.
 	if cr.wantsBlock() && webget.FromPeer(cr.r.Header) {
 		cr.ctx = cr.o.WithoutGateways(cr.ctx)
 	}
-	err := cr.resolve()
-	if strings.Contains(cr.r.Header.Get("Cache-Control"), "only-if-cached") &&
-		(err != nil || !cr.isInCluster()) {
-		return refuse(http.StatusPreconditionFailed, "%q not in local datastore", cr.path)
-	}
-	if err != nil {
-		return fmt.Errorf("failed to resolve %s: %w", cr.path, err)
-	}
-	if cr.origin.HeldOnly && !cr.isInCluster() {
-		return refuse(http.StatusNotFound, "the cluster does not hold %s", cr.path)
+	if err := cr.findRoot(); err != nil {
+		return err
 	}
 	if !cr.wantsFile() {
 		p, err := cr.walk(cr.subpath)
@@ -333,14 +330,6 @@ func (cr *contentRequest) resolve() error {
 	cr.markPreview()
 	cr.cacheResolution(named, revision, ttl)
 	return cr.checkDenied(cr.subpath)
-}
-
-// isInCluster reports whether the cluster holds the path and the first block at its end. Clients
-// see all peers as one gateway, so that counts as cached.
-func (cr *contentRequest) isInCluster() bool {
-	defer cr.meter.observeCall("IsCached", time.Now(), nil)
-	_, first, err := cr.o.ClusterBackend.GetBlock(cr.o.ForBlocks(cr.r.Context()), cr.target)
-	return err == nil && first.Close() == nil
 }
 
 func refuse(status int, format string, args ...any) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/gateway/headerhook"
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/cachetag"
@@ -42,9 +43,10 @@ type contentRequest struct {
 	r          *http.Request
 	ctx        context.Context
 	origin     Origin
-	generation uint64 // of the cache, before anything was read
-	uncached   bool   // the response depends on more than its key, so the cache must not keep it
-	reserved   int64  // share of Handler.memory
+	generation uint64             // of the cache, before anything was read
+	uncached   bool               // the response depends on more than its key, so the cache must not keep it
+	reserved   int64              // share of Handler.memory
+	hook       *headerhook.Writer // is w if the Admission changes the header, otherwise nil
 	sent       outcome
 	timedOut   bool // a later block of the file has not arrived in time
 	// tags name everything that the response depends on. It is nil in ServeCached, whose responses

@@ -161,7 +161,7 @@ func (cr *contentRequest) step(from cid.Cid, within []string) (cid.Cid, error) {
 	if err != nil {
 		return cid.Undef, err
 	}
-	return link.Cid, nil
+	return link.Cid, checkHash(link.Cid)
 }
 
 // field follows a path in structured data.

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
 // problem explains an error to people. As JSON it is a problem document (RFC 9457).
@@ -110,6 +112,26 @@ func InvalidLink(err error) *Cause {
 		"It has expired or was revoked, or a part of it is missing.",
 		"Ask the person who sent you the link for a new one.")}
 }
+
+// NeedsKey explains that the gateway serves nothing without a key.
+func NeedsKey(err error) *Cause {
+	return &Cause{err, http.StatusForbidden, newProblem("This gateway needs a key",
+		"It serves only its owners' applications.", keyAdvice, "Otherwise try another gateway.")}
+}
+
+// NotPinned explains that the gateway serves only its pins without a key.
+func NotPinned(err error) *Cause {
+	return &Cause{err, http.StatusForbidden, newProblem("This gateway serves only its own content",
+		"The address does not begin with one of its pins, and the request has no valid key.",
+		"A file in a pinned folder needs its path, as in /ipfs/FOLDER/FILE.", keyAdvice,
+		"If it is your gateway, pin the content. To link files in folders by their own CIDs, set "+
+			"gateway.pinned_only instead of gateway.without_key.",
+		"Otherwise try another gateway.")}
+}
+
+// keyAdvice says how to send a gateway key.
+const keyAdvice = "If you have a key, send it in the header " + gatewayconf.KeyHeader +
+	", or add ?" + gatewayconf.KeyParameter + "=KEY to the address."
 
 // TakenDown explains that a name was taken down.
 func TakenDown(err error) error {
