@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/internal/traffic"
 )
 
 // Server limits that are not configurable.
@@ -90,6 +91,8 @@ type Options struct {
 	Trust     Trust // proxies whose headers name the client
 	Limits    Limits
 	Unlimited []netip.Prefix // clients exempt from per-client limits
+	// Traffic paces, bounds and counts the responses; may be nil.
+	Traffic *traffic.Meter
 	// Removals changes after content was removed from this peer, which invalidates the popular-file
 	// cache.
 	Removals func() uint64

@@ -74,6 +74,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 	limit *limits.Options, entry *gate, files *content.Handler) http.Handler {
 	hosts := names.hosts
 	privateLinks := names.privateLinks(o.Private, limit.Concurrency)
+	meter := meterTraffic(o, own, hosts, limit)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return withSteps(http.HandlerFunc(serve),
@@ -89,6 +90,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		limit.Clients,           // each client has limits
 		catchUp(o.Sites),        // acknowledged names and denials are in force
 		o.Sites.Wrap,            // certificate challenges, domain checks, HTTPS
+		meter,                   // all other responses count towards the peer's traffic
 		entry.requireKey,        // a closed gateway serves strangers only private links
 		// Cached files skip the steps below, if the host needs no lookup or is a known name.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {

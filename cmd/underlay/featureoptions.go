@@ -107,6 +107,7 @@ func (d *daemon) s3Options() (s3.Options, error) {
 			return gateway.Trust{Proxies: c.S3Proxies(), Headers: c.Gateway.TrustedHeaders}
 		},
 		Uploads:     d.uploads,
+		Traffic:     d.traffic,
 		DefaultKind: buckets.Kind(d.conf.S3.Buckets), Logger: d.log(logging.API)}, nil
 }
 

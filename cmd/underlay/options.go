@@ -232,6 +232,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	g := c.Gateway
 	o.Limits = c.GatewayLimits(d.node)
 	o.Removals = p.Removals
+	o.Traffic = d.traffic
 	o.Sites = d.sites
 	o.Private = d.features.gatewayHandlers()
 	o.Node = p.IPNS().PublicNode()

@@ -140,6 +140,15 @@ func (c *call) isSimpleWrite() bool {
 // withBucket runs an operation on a bucket, and translates its error.
 func withBucket[T any](ctx context.Context, name string,
 	f func(*call, *buckets.Bucket) (T, error)) (out T, err error) {
+	if err := callOf(ctx).checkAllowance(); err != nil {
+		return out, err
+	}
+	return withBucketDespiteAllowance(ctx, name, f)
+}
+
+// withBucketDespiteAllowance is withBucket for a lookup that a refusal needs too.
+func withBucketDespiteAllowance[T any](ctx context.Context, name string,
+	f func(*call, *buckets.Bucket) (T, error)) (out T, err error) {
 	c := callOf(ctx)
 	b, err := c.bucket(name)
 	if err != nil {

@@ -101,13 +101,16 @@ func asS3Error(err error) s3err.S3Error {
 // Proxies returns the current trusted proxies. With nil there are none.
 type Proxies func() forwarded.Options
 
+func (p Proxies) current() forwarded.Options {
+	if p == nil {
+		return forwarded.Options{}
+	}
+	return p()
+}
+
 // connOf returns the connection of a request's client, who may be behind trusted proxies.
 func (p Proxies) connOf(r *http.Request) net.Conn {
-	var trusted forwarded.Options
-	if p != nil {
-		trusted = p()
-	}
-	from, secure := trusted.Origin(r)
+	from, secure := p.current().Origin(r)
 	conn := clientConn{from: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
 	if secure {
 		return tlsClientConn{conn}

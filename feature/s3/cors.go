@@ -30,7 +30,7 @@ func (store) PutBucketCors(ctx context.Context, name string, rules []byte) error
 // GetBucketCors returns the rules that versitygw applies. A bucket without any has the cluster's.
 // Faulty ones allow no origin.
 func (store) GetBucketCors(ctx context.Context, name string) ([]byte, error) {
-	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
+	return withBucketDespiteAllowance(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
 		switch own := b.Documents[docCORS]; {
 		case own == "" && len(c.o.Origins) > 0:
 			return rulesFor(c.o.Origins)

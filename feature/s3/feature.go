@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy/upload"
@@ -27,6 +28,7 @@ type Options struct {
 	Origins []string       // the websites that may use buckets without CORS rules
 	Proxies Proxies        // whose headers name the client for the conditions of policies
 	Uploads *upload.Budget // nil: no limit
+	Traffic *traffic.Meter // for anonymous reads; nil: no limit
 	Logger  *slog.Logger
 	// DefaultKind is for new buckets if neither the request nor the key chooses; it may be empty.
 	DefaultKind buckets.Kind
@@ -52,7 +54,8 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 		return &Service{buckets: store, shares: links}, nil
 	}
 	handler, err := NewHandler(HandlerOptions{Buckets: store, Accounts: o.Accounts, Region: o.Region,
-		Domain: o.Domain, Origins: o.Origins, Proxies: o.Proxies, Uploads: o.Uploads, Logger: o.Logger})
+		Domain: o.Domain, Origins: o.Origins, Proxies: o.Proxies, Uploads: o.Uploads, Logger: o.Logger,
+		Traffic: o.Traffic})
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
 )
@@ -43,6 +44,7 @@ type HandlerOptions struct {
 	Origins  []string // the websites that may use buckets without CORS rules
 	Proxies  Proxies
 	Uploads  *upload.Budget
+	Traffic  *traffic.Meter
 	Logger   *slog.Logger
 }
 
@@ -140,11 +142,25 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if length := resp.Header.ContentLength(); 0 < length && length <= maxGathered {
 		httpserver.Gather(r)
 	}
-	w.WriteHeader(resp.StatusCode())
-	if content == nil {
-		return
+	c.send(content)
+}
+
+// send writes the response, with content that may be nil. It aborts an incomplete one.
+func (c *call) send(content io.Reader) {
+	w, resp, metered := c.w, &c.fast.Response, c.meteredResponse()
+	if metered != nil {
+		defer metered.End()
+		w = metered
 	}
-	if _, err := io.Copy(w, content); err != nil && resp.IsBodyStream() {
+	w.WriteHeader(resp.StatusCode())
+	var err error
+	if content != nil {
+		_, err = io.Copy(w, content)
+	}
+	if metered != nil {
+		metered.Finish()
+	}
+	if err != nil && resp.IsBodyStream() {
 		panic(http.ErrAbortHandler)
 	}
 }

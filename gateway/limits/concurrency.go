@@ -81,6 +81,10 @@ func (l *limiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer l.slots.release(j.slot)
+	if m, ok := unwrapTo[*meteredWriter](w); ok {
+		m.job = j
+		defer func() { m.job = nil }()
+	}
 	defer context.AfterFunc(l.Stop, func() {
 		if !j.begun.Load() {
 			end(l.stopped)

@@ -74,12 +74,13 @@ const (
 	KindSize      Kind = "size"     // the response is too large
 	KindBroken    Kind = "broken"   // content was missing in the middle of the response
 	KindStopped   Kind = "stopped"  // the peer is stopping
+	KindTraffic   Kind = "traffic"  // the peer's allowance is spent
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	return []Kind{KindShape, KindRate, KindClient, KindFull, KindPreempted, KindDuration, KindStalled,
-		KindSize, KindBroken, KindStopped}
+		KindSize, KindBroken, KindStopped, KindTraffic}
 }
 
 // refusal is the reason why a request is refused or cancelled.

@@ -61,6 +61,7 @@ type slot struct {
 	client   netip.Addr
 	owner    *slotOwner
 	progress atomic.Int64 // time of the last write, in nanoseconds since 1970
+	metered  atomic.Bool  // the request waits for the peer's rate, so it is not stalled
 	cancel   context.CancelCauseFunc
 	element  *list.Element // nil after the request was preempted
 }
@@ -127,7 +128,12 @@ func (s *slots) victim(share int) *slot {
 		stallTimeout = overShareFactor * stallTimeout
 		pause = overSharePause
 	}
-	stuck := s.longestStalled(now.Add(-stallTimeout), func(*slot) int { return 1 })
+	stuck := s.longestStalled(now.Add(-stallTimeout), func(one *slot) int {
+		if one.metered.Load() {
+			return 0
+		}
+		return 1
+	})
 	if stuck == nil {
 		pause = searchPause
 	}

@@ -24,6 +24,7 @@ func (p *Pages) Errors(next http.Handler) http.Handler {
 		held := &errorInterceptor{ResponseWriter: w, r: r}
 		next.ServeHTTP(held, r)
 		if held.status != 0 {
+			Verbatim(w)
 			p.writeError(w, r, held)
 		}
 	})
@@ -46,6 +47,16 @@ func Explain(w http.ResponseWriter, cause *Cause) {
 		w.cause = cause
 	case interface{ Unwrap() http.ResponseWriter }:
 		Explain(w.Unwrap(), cause)
+	}
+}
+
+// Verbatim makes [Pages.Errors] pass on the error that a handler is about to write.
+func Verbatim(w http.ResponseWriter) {
+	switch w := w.(type) {
+	case *errorInterceptor:
+		w.begun = true
+	case interface{ Unwrap() http.ResponseWriter }:
+		Verbatim(w.Unwrap())
 	}
 }
 

@@ -28,6 +28,13 @@ func Gather(r *http.Request) {
 	}
 }
 
+// SendGathered sends the part of a response that [Gather] has buffered, before an abort drops it.
+func SendGathered(r *http.Request) {
+	if c := plainConn(r); c != nil {
+		_ = c.flush() // the connection is about to be closed
+	}
+}
+
 // plainConn returns the connection of a request in plain HTTP/1, or nil.
 func plainConn(r *http.Request) *conn {
 	if via := routeOf(r); !via.wrapped && r.ProtoMajor == 1 {

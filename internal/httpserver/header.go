@@ -35,6 +35,17 @@ func GatherHeader(r *http.Request, h, more http.Header) {
 	}
 }
 
+// GatheredFields returns the size of the fields that [GatherHeader] has removed from the header.
+func GatheredFields(r *http.Request) int {
+	c := plainConn(r)
+	if c == nil {
+		return 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.fields)
+}
+
 // takeField encodes a header field, unless net/http has to interpret or clean it.
 func (c *conn) takeField(name string, values []string) bool {
 	switch name {

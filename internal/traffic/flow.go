@@ -91,7 +91,9 @@ func (f *Flow) TakeNow(n int) bool {
 	if l == nil {
 		return true
 	}
-	if l.Rate > 0 || !f.meter.allowance.takeCredit(n) {
+	allowed := func() bool { return l.Monthly == 0 || f.meter.allowance.takeCredit(n) }
+	if l.Rate > 0 && (n > 2*l.piece || !f.meter.pacer.passNow(n, allowed)) ||
+		l.Rate == 0 && !allowed() {
 		return false
 	}
 	f.count(n)

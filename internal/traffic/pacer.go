@@ -75,6 +75,13 @@ func (p *pacer) wait(ctx context.Context, c Client, isLong bool, size int) error
 	}
 }
 
+// passNow lets a piece leave if it need not wait, and if allowed then returns true.
+func (p *pacer) passNow(size int, allowed func() bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.isEmpty() && !p.next.After(time.Now()) && allowed() && p.spend(size)
+}
+
 func (p *pacer) isEmpty() bool { return p.short.turns.Len()+p.long.turns.Len() == 0 }
 
 // spend uses up the time for a piece, unless it is too early.
