@@ -84,10 +84,12 @@ func (s *snapshot) addGatewayKey(v pinset.Value) error {
 	return nil
 }
 
-// gatewayKeysWhere returns the valid or the revoked gateway keys, the least recently changed first.
+// gatewayKeysWhere returns the valid or the revoked gateway keys, the oldest first. A revoked key
+// has no time of creation, and is as old as its record.
 func (s *snapshot) gatewayKeysWhere(valid bool) []gatewayKey {
 	all := slices.SortedFunc(maps.Values(s.gatewayKeys), func(x, y gatewayKey) int {
-		return cmp.Or(cmp.Compare(x.revision, y.revision), strings.Compare(x.Name, y.Name))
+		return cmp.Or(x.Created.Compare(y.Created), cmp.Compare(x.revision, y.revision),
+			strings.Compare(x.Name, y.Name))
 	})
 	return slices.DeleteFunc(all, func(k gatewayKey) bool { return k.valid() != valid })
 }

@@ -26,6 +26,8 @@ type inventory struct {
 	keys    map[string]api.S3Key // likewise
 	large   string               // the CID of a file with many blocks
 	uploads []unfinishedUpload
+	// gatewayKey is in each query of the gateway.
+	gatewayKey string
 	// queries have the results that a restore must bring back, besides the lists that every
 	// cluster has.
 	queries []query
@@ -41,6 +43,7 @@ func newInventory(s *site) *inventory {
 // fillInventory fills a cluster through every resource.
 func fillInventory(s *site) *inventory {
 	e := newInventory(s)
+	e.fillGatewayKeys()
 	e.fillPins()
 	e.fillFilesAndKeys()
 	e.fillNames()
@@ -75,6 +78,14 @@ func (inv *inventory) fillAccounts() {
 		inv.addQueries(account, "rest /access/self", "rest /allocations", "rest /names", "rpc key/list",
 			"rpc files/stat?arg=/", "psa /pins?"+anyStatus, "s3 /")
 	}
+}
+
+func (inv *inventory) fillGatewayKeys() {
+	p := inv.as("")
+	inv.gatewayKey = newGatewayKey(inv.t, p, "shop")
+	newGatewayKey(inv.t, p, "revoked")
+	inv.must(p.Do(http.MethodDelete, "/access/gatewaykeys/revoked"))
+	inv.addQueries("", "rest /access/gatewaykeys")
 }
 
 func (inv *inventory) fillPins() {

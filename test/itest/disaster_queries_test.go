@@ -41,7 +41,8 @@ func (inv *inventory) runQuery(p *Peer, q query) (string, error) {
 	case "psa":
 		a.status, a.body, err = p.tryBody(http.MethodGet, p.PSA+path, token)
 	case "gateway":
-		a.status, a.body, err = p.tryBody(http.MethodGet, p.Gateway+path, "")
+		a.status, a.body, err = p.tryBody(http.MethodGet, p.Gateway+path+"?gatewayKey="+inv.gatewayKey,
+			"")
 	case "s3":
 		a, err = p.signedS3(inv.keys[q.account], "GET "+path, nil)
 	case "sign": // an Ed25519 key always gives the same signature

@@ -45,6 +45,9 @@ func TestLoseEveryMachine(t *testing.T) {
 
 func (row disaster) run(t *testing.T) {
 	d, s := row.destination(t), newSite(t, row.before)
+	if row.oneSees { // content below a pin then needs the restored gateway key
+		s.configure("gateway", "without_key", "pins")
+	}
 	row.start(s, d, row.before, 0)
 	s.use(mustToken(t, s.Peers[0], `"admin"`))
 	if row.oneSees {
