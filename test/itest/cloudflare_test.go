@@ -37,12 +37,17 @@ type edge struct {
 	url map[string]string // by the rules
 }
 
+// edgeCache returns the directives that all sets of rules share.
+func edgeCache(dir string) string {
+	return `proxy_cache_path ` + dir + `/cache keys_zone=edge:1m use_temp_path=off;
+		map $http_accept $other_format { ~*application/(vnd\.ip|x-tar) 1; }
+		proxy_cache edge; proxy_cache_key $server_port$request_uri; proxy_hide_header Cache-Tag;`
+}
+
 // serve starts the cache in front of a gateway. Like Cloudflare, it hides the tags, and rewrites
 // HTML unless the rules are the documented ones.
 func (e *edge) serve(gateway string) {
-	config := `proxy_cache_path ` + e.dir + `/cache keys_zone=edge:1m use_temp_path=off;
-		map $http_accept $other_format { ~*application/(vnd\.ip|x-tar) 1; }
-		proxy_cache edge; proxy_cache_key $server_port$request_uri; proxy_hide_header Cache-Tag;`
+	config := edgeCache(e.dir)
 	var listen string
 	for _, rules := range []string{asDocumented, keepEverything, withoutBypass, asWebsite} {
 		listen = freeAddress(e.t)

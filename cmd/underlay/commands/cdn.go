@@ -24,17 +24,21 @@ func cdnCommand(g *cli.Globals) *cobra.Command {
 
 func cdnCheckCommand(g *cli.Globals) *cobra.Command {
 	var purge bool
+	var key string
 	cmd := &cobra.Command{
 		Use:   "check HOST [NAME]",
 		Short: "Find mistakes in the cache rules of a host name",
 		Long: "Send requests through the CDN at HOST, a host name or URL of the gateway or of a " +
 			"website. The check finds caches that keep errors, names or other formats under a page's " +
-			"address, that make browsers keep them, or that rewrite HTML. It uses addresses that no " +
-			"visitor uses, and reads the front page of one published NAME (default: the first that has " +
-			"one). It takes about 15 seconds. The exit code is 1 if it finds a mistake, and 4 if HOST " +
-			"is unreachable.",
-		Example: "  underlay cdn check gw.example.org\n  underlay cdn check --purge gw.example.org shop",
+			"address, that make browsers keep them, that rewrite HTML, or that give everybody the " +
+			"response to a gateway key. It uses addresses that no visitor uses, and reads the front " +
+			"page of one published NAME (default: the first that has one). It takes about 15 seconds. " +
+			"The exit code is 1 if it finds a mistake, and 4 if HOST is unreachable.",
+		Example: "  underlay cdn check gw.example.org\n  underlay cdn check --purge gw.example.org shop\n" +
+			"  underlay cdn check --key \"$KEY\" gw.example.org",
 	}
+	cmd.Flags().StringVar(&key, "key", "", "a gateway `key`; needed if gateway.without_key is pins "+
+		"or nothing")
 	cmd.Flags().BoolVar(&purge, "purge", false, "also deny a random file for a moment, to see that "+
 		"the CDN drops it; needs the scope admin")
 	return g.WithSession(cmd, &purge, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -42,7 +46,7 @@ func cdnCheckCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		o := cdncheck.Options{URL: base}
+		o := cdncheck.Options{URL: base, Key: key}
 		o.Names = func(ctx context.Context) ([]string, error) { return liveNames(ctx, s) }
 		if len(args) > 1 {
 			o.Names = func(context.Context) ([]string, error) { return args[1:], nil }

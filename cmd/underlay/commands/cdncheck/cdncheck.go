@@ -6,7 +6,7 @@
 // Promise: the check leaves no wrong response under an address that real clients use. Its files are
 // random, and are contained in their CIDs. It requests a real page only as a browser would.
 //
-// Start reading at [Run], then checks.go.
+// Start reading at [Run], then checks.go. The check of gateway keys is in keys.go.
 package cdncheck
 
 import (
@@ -44,9 +44,11 @@ type Finding struct {
 	Repair string `json:"repair,omitempty"`
 }
 
-// Options configure a check. Only Deny and Allow may be nil.
+// Options configure a check. Only Key, Deny and Allow are optional.
 type Options struct {
 	URL string // scheme and host
+	// Key is a gateway key. Only a host that refuses content without one needs it.
+	Key string
 	// Names returns names to request below /ipns/. The check uses the first that has a front page.
 	// It is not called for a website's host.
 	Names func(context.Context) ([]string, error)
@@ -65,6 +67,10 @@ type checker struct {
 	noPage string
 	// missing is a path that returns an error.
 	missing string
+	// newGuarded returns a new path that needs a key, unless the host serves it to everybody.
+	newGuarded func() string
+	// usual is how all checks send the key, except that of keys.
+	usual keyPlace
 }
 
 // Run checks a host, and reports each finding as it comes. An error means that the check is
@@ -72,7 +78,8 @@ type checker struct {
 func Run(ctx context.Context, o Options) error {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment}
 	defer transport.CloseIdleConnections()
-	c := &checker{Options: o, client: &http.Client{Transport: transport, Timeout: time.Minute}}
+	c := &checker{Options: o, client: &http.Client{Transport: transport, Timeout: time.Minute,
+		CheckRedirect: keepKeyOnHost}}
 	checks, err := c.plan(ctx)
 	if err != nil {
 		return err
@@ -96,6 +103,10 @@ type check = func(context.Context) (Finding, error)
 func (c *checker) plan(ctx context.Context) ([]check, error) {
 	f := newFile()
 	first, err := c.get(ctx, f.path, "")
+	if err == nil && first.isRefusal() && c.Key != "" {
+		f, c.usual = newFile(), inHeader // a new file, because the refusal may be cached
+		first, err = c.get(ctx, f.path, "")
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -103,12 +114,17 @@ func (c *checker) plan(ctx context.Context) ([]check, error) {
 		return nil, fmt.Errorf("%s returned status %d without the header %s; check that it leads to "+
 			"a gateway of this release, and that the CDN lets this program and the header pass",
 			c.URL, first.status, cachetag.CheckHeader)
+	case first.isRefusal() && c.Key == "":
+		return nil, fmt.Errorf("%s serves nothing without a key; %s", c.URL, needsKey)
+	case first.isRefusal():
+		return nil, c.refusedKey()
 	case first.body != f.text && c.Deny != nil:
 		return nil, fmt.Errorf("%s serves no files below /ipfs/; check the purge with the gateway's "+
 			"host name", c.URL)
 	case first.body != f.text: // a website
 		c.pages, c.missing = []string{"/"}, "/.well-known/"+rand.Text()
-		return []check{c.errorPages, c.browsers, c.names}, nil
+		c.newGuarded = func() string { return withNewQuery("/") }
+		return []check{c.errorPages, c.keys, c.browsers, c.names}, nil
 	}
 	names, err := c.Names(ctx)
 	if err != nil {
@@ -118,8 +134,8 @@ func (c *checker) plan(ctx context.Context) ([]check, error) {
 	for _, name := range names[:min(len(names), maxNames)] {
 		c.pages = append(c.pages, "/ipns/"+name+"/")
 	}
-	c.missing = newFile().path + "/missing.png"
-	return []check{c.files, c.html, c.formats, c.query, c.errorPages, c.browsers, c.names,
+	c.missing, c.newGuarded = newFile().path+"/missing.png", newDocument
+	return []check{c.files, c.html, c.formats, c.query, c.errorPages, c.keys, c.browsers, c.names,
 		c.purge}, nil
 }
 
@@ -129,10 +145,16 @@ type file struct{ path, text string }
 func newFile() file { return fileWith(rand.Text()) }
 
 // fileWith returns the file with a text of at most 128 bytes.
-func fileWith(text string) file {
-	sum, _ := multihash.Encode([]byte(text), multihash.IDENTITY) // never fails
-	return file{"/ipfs/" + cid.NewCidV1(cid.Raw, sum).String(), text}
+func fileWith(text string) file { return file{inlinePath(cid.Raw, text), text} }
+
+// inlinePath returns the path of a block that is contained in its CID.
+func inlinePath(codec uint64, block string) string {
+	sum, _ := multihash.Encode([]byte(block), multihash.IDENTITY) // never fails
+	return "/ipfs/" + cid.NewCidV1(codec, sum).String()
 }
+
+// withNewQuery returns an address of a page that no visitor uses.
+func withNewQuery(page string) string { return page + "?underlay-check=" + rand.Text() }
 
 type response struct {
 	status            int
@@ -144,7 +166,13 @@ type response struct {
 }
 
 // get requests a path, with an Accept header unless that is empty. It follows redirects.
-func (c *checker) get(ctx context.Context, path, accept string) (r response, err error) {
+func (c *checker) get(ctx context.Context, path, accept string) (response, error) {
+	return c.getWith(ctx, c.usual, path, accept)
+}
+
+// getWith is get with the key in the given place.
+func (c *checker) getWith(ctx context.Context, place keyPlace,
+	path, accept string) (r response, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL+path, nil)
 	if err != nil {
 		return r, fmt.Errorf("request %s: %w", path, err)
@@ -155,18 +183,21 @@ func (c *checker) get(ctx context.Context, path, accept string) (r response, err
 	if accept != "" {
 		req.Header.Set("Accept", accept)
 	}
+	address := c.URL + path // for messages, which must not show the key
+	place.put(req, c.Key)
 	resp, err := c.client.Do(req)
 	if err != nil {
-		return r, fmt.Errorf("%w: %w", ErrUnreachable, err)
+		// Do returns a url.Error, whose own text has the whole URL.
+		return r, fmt.Errorf("%w: get %s: %w", ErrUnreachable, address, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	if err != nil {
-		return r, fmt.Errorf("%w: read %s: %w", ErrUnreachable, req.URL, err)
+		return r, fmt.Errorf("%w: read %s: %w", ErrUnreachable, address, err)
 	}
 	if resp.StatusCode >= http.StatusInternalServerError ||
 		resp.StatusCode == http.StatusTooManyRequests {
-		return r, fmt.Errorf("%w: %s returned %s", ErrUnreachable, req.URL, resp.Status)
+		return r, fmt.Errorf("%w: %s returned %s", ErrUnreachable, address, resp.Status)
 	}
 	r = response{status: resp.StatusCode, contentType: resp.Header.Get("Content-Type"),
 		body:     string(body),
@@ -180,9 +211,15 @@ func (c *checker) get(ctx context.Context, path, accept string) (r response, err
 const tries = 4
 
 // warmCache requests a path until the response comes from a cache, and returns the last one.
-func (c *checker) warmCache(ctx context.Context, path string) (r response, err error) {
+func (c *checker) warmCache(ctx context.Context, path string) (response, error) {
+	return c.warmCacheWith(ctx, c.usual, path)
+}
+
+// warmCacheWith is warmCache with the key in the given place.
+func (c *checker) warmCacheWith(ctx context.Context, place keyPlace,
+	path string) (r response, err error) {
 	for range tries {
-		if r, err = c.get(ctx, path, ""); err != nil || !r.fromOrigin {
+		if r, err = c.getWith(ctx, place, path, ""); err != nil || !r.fromOrigin {
 			break
 		}
 	}

@@ -41,6 +41,8 @@ func (c *checker) files(ctx context.Context) (Finding, error) {
 	switch r, err := c.warmCache(ctx, newFile().path); {
 	case err != nil:
 		return Finding{}, err
+	case r.isPrivate():
+		return skipped("files", "the gateway lets no cache keep a file that needs a key")
 	case r.fromOrigin:
 		return failed("files", "every request for a file reaches the gateway",
 			`Make the whole host name "Eligible for cache".`)
@@ -129,7 +131,7 @@ func (c *checker) errorPages(ctx context.Context) (Finding, error) {
 // the pages before it. why says why no page can be checked.
 func (c *checker) openPage(ctx context.Context) (path string, r response, why string, err error) {
 	for ; len(c.pages) > 0; c.pages = c.pages[1:] {
-		path = c.pages[0] + "?underlay-check=" + rand.Text()
+		path = withNewQuery(c.pages[0])
 		switch r, err = c.get(ctx, path, ""); {
 		case err != nil:
 			return "", r, "", err
