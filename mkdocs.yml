@@ -40,6 +40,7 @@ nav:
           - docs/operate/move.md
           - docs/operate/from-kubo-container.md
           - docs/operate/from-minio.md
+          - docs/operate/from-pinata.md
       - Control access:
           - docs/operate/sign-in.md
           - docs/operate/secret.md

@@ -35,9 +35,9 @@ COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
 OBJECTS := ./test/s3test
 WEEK := ./test/week
-CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$
+CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
 # Cluster tests with repeated faults, attacks or the previous release.
-FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|Week)$$
+FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|GatewayKeysBesideThePreviousRelease|Week)$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/kubetest ./bench
