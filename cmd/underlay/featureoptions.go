@@ -147,10 +147,12 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 		func(context.Context) (metrics.Hour, error) { return d.meter.History.Hour(), nil })
 	// The private APIs are complete only after the last feature is open.
 	api := func(w http.ResponseWriter, r *http.Request) { d.private.ServeHTTP(w, r) }
+	gateway := gatewayLinks(d.conf.Gateway)
+	gateway.WithoutKey = func() string { return d.settings.current.Load().Gateway.WithoutKey }
 	return console.Options{
 		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(), Shares: d.s3.Shares(),
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Collect, Hours: hours.Collect,
-		Settings: d.settings.forConsole, Gateway: gatewayLinks(d.conf.Gateway), Backups: d.backups,
+		Settings: d.settings.forConsole, Gateway: gateway, Backups: d.backups,
 		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
 		Version: version(), Logger: d.log(logging.API),
 	}, nil

@@ -90,8 +90,9 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 			Settings:      func() ([]console.Setting, error) { return f.settings, nil },
 			AccountName:   func(id string) string { return strings.TrimPrefix(id, "user ") },
 			CannotPublish: func(id string) bool { return id == "user vera" },
-			Sessions:      &accounts.Guard{}, Gateway: console.Gateway{Port: "8080"},
-			Version: "1.2.3", Logger: slog.New(slog.DiscardHandler),
+			Sessions:      &accounts.Guard{},
+			Gateway:       console.Gateway{Port: "8080", WithoutKey: func() string { return "" }},
+			Version:       "1.2.3", Logger: slog.New(slog.DiscardHandler),
 		},
 	})
 }

@@ -70,6 +70,7 @@ type itemData struct {
 	Versioned    bool      // the item belongs to a name, so each change publishes a new version
 	Published    *nameData // the details of the published name; nil except on its root page
 	PartlyStored bool      // an upload has failed, and part of it may be stored
+	NeedsKey     bool      // the gateway serves nothing without a key
 	Done         *historyLine
 }
 
@@ -95,6 +96,7 @@ func (pg *treePages) itemPage(c *call, t fileTree) error {
 	at := treeEntry{e, t, p}
 	d := itemData{row: pg.reader.rows(c, at)[0], Base: t.Base, Path: p, Breadcrumbs: t.crumbs(p),
 		CanChange: t.Base == filesRoot && mayChangeFiles(c), Limits: explainLimits(c, t, p),
+		NeedsKey:     c.needsKey(),
 		PartlyStored: c.upload != nil && c.upload.started && c.r.URL.Path == filesRoot+"/upload"}
 	d.Preview = pg.reader.previewOf(c, at, d.row, previewTimeout)
 	if t.name != nil {

@@ -44,7 +44,7 @@ func contentRoutes(s Sources) []route {
 	add := &addPages{pins: pins, uploader: uploads, publisher: names, private: private}
 	buckets := &bucketPages{buckets: s.Buckets, shares: s.Shares}
 	return slices.Concat(overview.routes(), list.routes(), items.routes(), onePin.routes(),
-		newPicturePages(reader).routes(), add.routes(), buckets.routes())
+		newPicturePages(reader).routes(), downloadPages{}.routes(), add.routes(), buckets.routes())
 }
 
 // clusterRoutes builds the areas for health, history, sign-in and administration, and returns their

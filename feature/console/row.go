@@ -3,8 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"net"
-	"net/netip"
 	"net/url"
 	"path"
 	"slices"
@@ -12,7 +10,6 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -21,7 +18,7 @@ type row struct {
 	Name, CID, Size, Kind, Picture string
 	// Page is the URL of the entry's console page, and In the display path of its folder.
 	Page, In       string
-	Open, Download string // the URLs that open and download the entry
+	Open, Download string // the URLs that open and download the entry; Open may be empty
 }
 
 // Folder reports whether the row is a folder or a website.
@@ -73,7 +70,7 @@ func (cr *contentReader) rows(c *call, all ...treeEntry) []row {
 		if hasPicture(file, about) {
 			d.Picture = pinsRoot + "/" + at.Hash + "/picture"
 		}
-		d.Open, d.Download = c.links(at.Hash, file, d.Folder())
+		d.Open, d.Download = c.linksOfEntry(at, file, d.Folder())
 		if n := at.tree.name; n != nil {
 			d.Open = c.addressOf(*n)
 			if at.path != "/" {
@@ -83,31 +80,6 @@ func (cr *contentReader) rows(c *call, all ...treeEntry) []row {
 		rows[i] = d
 	}
 	return rows
-}
-
-// Gateway says which gateway the console's links to content point to.
-type Gateway struct {
-	URL  string // the URL of the cluster's public gateway; if empty, links use this peer's gateway
-	Port string // the port of this peer's gateway; links combine it with the console's host name
-}
-
-// links returns the gateway URLs that open and download a CID. The browser saves the download under
-// the given name.
-func (c *call) links(cid, name string, folder bool) (open, download string) {
-	at := c.Gateway() + "/ipfs/" + url.PathEscape(cid)
-	if folder {
-		return at + "/", withQuery(at+"/", url.Values{"download": {"zip"}, "filename": {name + ".zip"}})
-	}
-	if name != "" {
-		at = withQuery(at, url.Values{"filename": {name}})
-	}
-	return at, withQuery(at, url.Values{"download": {"true"}})
-}
-
-// Gateway returns the URL of the gateway.
-func (c *call) Gateway() string {
-	host := (&url.URL{Host: c.r.Host}).Hostname()
-	return cmp.Or(c.gateway.URL, "http://"+net.JoinHostPort(host, c.gateway.Port))
 }
 
 // maxImage is the size of the largest image that the console makes a thumbnail of.
@@ -150,24 +122,4 @@ func sizeOf(about ContentInfo) string {
 func hasPicture(name string, about ContentInfo) bool {
 	return about.Kind == "file" && about.Bytes <= maxImage &&
 		slices.Contains([]string{".jpg", ".jpeg", ".png", ".gif"}, strings.ToLower(path.Ext(name)))
-}
-
-// addressOf returns the link to a name for the user's browser.
-func (c *call) addressOf(n api.Name) string {
-	return cmp.Or(c.ifLocal(n.LocalURL), n.Address(c.Gateway()))
-}
-
-// AddressOfVersion returns the link to one version of a name for the user's browser.
-func (c *call) AddressOfVersion(v api.Version) string {
-	return cmp.Or(c.ifLocal(v.LocalURL), v.Address(c.Gateway()))
-}
-
-// ifLocal returns its argument, a localhost URL, if the browser has reached the console through
-// localhost or a loopback address. Otherwise it returns "".
-func (c *call) ifLocal(local string) string {
-	host := (&url.URL{Host: c.r.Host}).Hostname()
-	if addr, _ := netip.ParseAddr(host); host != "localhost" && !addr.IsLoopback() {
-		return ""
-	}
-	return local
 }
