@@ -57,13 +57,17 @@ func gatewayCells() (cells []gatewayCell) {
 }
 
 // BenchmarkGateway compares the gateway with a bare net/http server that has the files in memory,
-// with nginx, and with a plain kubo. All caches are warm.
+// with nginx, and with a plain kubo. It then compares the defaults with a gateway that serves only
+// pins, and counts its traffic. All caches are warm.
 func BenchmarkGateway(b *testing.B) {
 	for range b.N {
 		files := map[string][]byte{"4KiB": testkit.RandomBytes(4 << 10),
 			"1MiB":   testkit.RandomBytes(1 << 20),
 			"100MiB": testkit.RandomBytes(100 << 20)}
-		compareServers(b, "Gateways", startWebServers(b, files), gatewayCells())
+		servers := startWebServers(b, files)
+		compareServers(b, "Gateways", servers, gatewayCells())
+		compareServers(b, "Only pins, with an allowance",
+			[]webServer{servers[len(servers)-1], startLimitedGateway(b, files)}, gatewayCells())
 	}
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure
 }
@@ -116,13 +120,29 @@ func startWebServers(b *testing.B, files map[string][]byte) []webServer {
 	}
 	for i, paths := range []map[string]string{plain, plain, plainKubo.addAll(b, files),
 		ours.addAll(b, files)} {
-		s := &servers[i]
-		s.requests = make(map[string][]fetchSpec)
-		for name, path := range paths {
-			s.requests[name] = []fetchSpec{{host: s.address, path: path, content: files[name]}}
-		}
+		servers[i].setFiles(paths, files)
 	}
 	return servers
+}
+
+// startLimitedGateway starts a gateway for pins, with an allowance that no measurement spends.
+func startLimitedGateway(b *testing.B, files map[string][]byte) webServer {
+	b.Helper()
+	settings := filepath.Join(b.TempDir(), "settings.yaml")
+	testkit.WriteFile(b, settings, "gateway: {without_key: pins}\ntraffic: {monthly: 1000TB}\n")
+	peer := itest.Start(b, "--peers", "1", "--config", settings).Peers[0]
+	ours := &side{name: "limited", client: newClient(), hosts: []*host{{rpc: peer.API}}}
+	s := gatewayOf(b, ours.name, peer)
+	s.setFiles(ours.addAll(b, files), files)
+	return s
+}
+
+// setFiles sets the server's requests, given the paths and the content of the files by name.
+func (s *webServer) setFiles(paths map[string]string, files map[string][]byte) {
+	s.requests = make(map[string][]fetchSpec)
+	for name, path := range paths {
+		s.requests[name] = []fetchSpec{{host: s.address, path: path, content: files[name]}}
+	}
 }
 
 func gatewayOf(b *testing.B, name string, peer *itest.Peer) webServer {
