@@ -166,8 +166,9 @@ func networkFields() []kuboField {
 		appliedIn("Internal", "BackupBootstrapInterval CGNATCheck DeadListenerCheck "+
 			"Libp2pForceReachability NonPublicAddrPublishing"),
 		appliedIn("Internal.Bitswap", "EngineBlockstoreWorkerCount EngineTaskWorkerCount "+
-			"MaxOutstandingBytesPerPeer ProviderSearchDelay ProviderSearchMaxResults TaskWorkerCount "+
-			"WantHaveReplaceSize"),
+			"ProviderSearchDelay ProviderSearchMaxResults WantHaveReplaceSize"),
+		// Only without limits on traffic; see Config.IPFSConflicts.
+		appliedIn("Internal.Bitswap", "MaxOutstandingBytesPerPeer TaskWorkerCount"),
 		appliedIn("Internal.Bitswap.BroadcastControl", "Enable LocalPeers MaxPeers MaxRandomPeers "+
 			"PeeredPeers SendToPendingPeers"),
 		appliedIn("Provide", "BloomFPRate Enabled Strategy"),

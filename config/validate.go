@@ -22,6 +22,7 @@ func (c Config) check() faults {
 	c.checkCombinations(&fs)
 	c.Access.OIDC.check(&fs)
 	c.checkReplication(&fs)
+	c.checkBitswapServer(&fs)
 	c.Backup.check(&fs, c.DataDir)
 	fs.locate(c.sources)
 	return fs

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
@@ -75,6 +76,8 @@ type Options struct {
 	// Dials limits the addresses that this peer connects to at a client's request, such as the origins
 	// of a pin.
 	Dials reach.Rule
+	// Traffic paces and counts the blocks that the node sends to outsiders. It may be nil.
+	Traffic *traffic.Meter
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
 	// CheckIPFS returns the errors in a node configuration. A change through the API is refused if it

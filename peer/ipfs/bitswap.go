@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs/boxo/blockstore"
 	metrics "github.com/ipfs/go-metrics-interface"
 	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/node"
 	"github.com/ipfs/kubo/core/node/helpers"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -16,14 +17,26 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/bitswapserver"
 )
 
-// replacesBitswapServer reports whether package bitswapserver takes the place of kubo's server. Two
-// settings apply only to kubo's server, so it stays if either is set.
-func replacesBitswapServer(conf *kuboconfig.Config) bool {
-	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
-	return conf.Bitswap.ServerEnabled.WithDefault(kuboconfig.DefaultBitswapServerEnabled) &&
-		conf.Bitswap.Libp2pEnabled.WithDefault(kuboconfig.DefaultBitswapLibp2pEnabled) &&
-		tuning.TaskWorkerCount.IsDefault() && tuning.MaxOutstandingBytesPerPeer.IsDefault()
+// bitswapChoice says which server replies to the wants of other nodes, if any.
+type bitswapChoice struct {
+	own, kubo bool
+	limit     bitswapserver.Limit // of the own one
 }
+
+// chooseBitswapServer prefers package bitswapserver. Two settings apply only to kubo's server, so
+// that stays if either is set, unless it would bypass a limit.
+func chooseBitswapServer(conf *kuboconfig.Config, limit bitswapserver.Limit) bitswapChoice {
+	serves := conf.Bitswap.ServerEnabled.WithDefault(kuboconfig.DefaultBitswapServerEnabled) &&
+		conf.Bitswap.Libp2pEnabled.WithDefault(kuboconfig.DefaultBitswapLibp2pEnabled)
+	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
+	own := tuning.TaskWorkerCount.IsDefault() && tuning.MaxOutstandingBytesPerPeer.IsDefault() ||
+		limit.Meter.Active()
+	return bitswapChoice{own: serves && own, kubo: serves && !own, limit: limit}
+}
+
+// UsesKuboBitswapServer reports whether a node has started with kubo's Bitswap server, which
+// ignores Options.Traffic.
+func UsesKuboBitswapServer(n *core.IpfsNode) bool { return n.Repo.(nodeRepo).bitswap.kubo }
 
 // bitswapServerParts is empty unless kubo's server is replaced.
 type bitswapServerParts struct {
@@ -35,14 +48,14 @@ type bitswapServerParts struct {
 
 func newBitswapServer(ctx helpers.MetricsCtx, life fx.Lifecycle, conf *kuboconfig.Config,
 	h host.Host, store blockstore.GCBlockstore, own nodeRepo) bitswapServerParts {
-	if !own.hideBitswapServer.Load() {
+	if !own.bitswap.own {
 		return bitswapServerParts{}
 	}
 	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
 	readers := tuning.EngineBlockstoreWorkerCount.WithDefault(node.DefaultEngineBlockstoreWorkerCount)
 	workers := tuning.EngineTaskWorkerCount.WithDefault(node.DefaultEngineTaskWorkerCount)
 	replaceSize := tuning.WantHaveReplaceSize.WithDefault(node.DefaultWantHaveReplaceSize)
-	s := bitswapserver.New(metrics.CtxSubScope(ctx, "bitswap"), h, store,
+	s := bitswapserver.New(metrics.CtxSubScope(ctx, "bitswap"), h, store, own.bitswap.limit,
 		server.EngineBlockstoreWorkerCount(int(readers)), server.EngineTaskWorkerCount(int(workers)),
 		server.WithWantHaveReplaceSize(int(replaceSize)))
 	life.Append(fx.StopHook(s.Close))

@@ -16,6 +16,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/traffic"
+	"github.com/underlay/underlay/peer/ipfs/bitswapserver"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -27,6 +29,8 @@ type Options struct {
 	Space        blocks.Limits // for the blocks
 	Logger       *slog.Logger  // may be nil
 	Disks        *disk.Watch   // gets a volume for the local pins and one for the packs; may be nil
+	// Traffic paces and counts the Bitswap replies to other nodes than the members'. May be nil.
+	Traffic *traffic.Meter
 	// OnPutError receives the error from a failed block write, with the request's context, because
 	// kubo returns only its text. May be nil.
 	OnPutError func(context.Context, error) error
@@ -107,7 +111,10 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
 	}
-	r.(nodeRepo).hideBitswapServer.Store(replacesBitswapServer(conf))
+	limit := bitswapserver.Limit{Meter: o.Traffic, IsMember: gater.isMember}
+	server := chooseBitswapServer(conf, limit)
+	*r.(nodeRepo).bitswap = server
+	r.(nodeRepo).hideBitswapServer.Store(server.own)
 	r.(nodeRepo).hideImports.Store(true)
 	// The node serves other peers with this context. The blocks that they read are only cached.
 	node, err := core.NewNode(blocks.CacheOnly(ctx), build)

@@ -44,6 +44,7 @@ type nodeRepo struct {
 	denylists     *Denylists            // set while the node starts
 	hideBootstrap *atomic.Bool          // hides the bootstrappers, see Config
 	addresses     *kuboconfig.Addresses // as of the start of the node
+	bitswap       *bitswapChoice        // likewise
 
 	hideBitswapServer *atomic.Bool // see Config
 	hideImports       *atomic.Bool // see Config
@@ -57,7 +58,8 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) node
 		removals: new(removalSlot),
 		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
 		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool), hideImports: new(atomic.Bool),
-		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses), denylists: new(Denylists)}
+		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses), denylists: new(Denylists),
+		bitswap: new(bitswapChoice)}
 }
 
 // withPacks returns the repository with its blocks in store.

@@ -67,7 +67,7 @@ func fetchPath(ctx context.Context, blocks blockservice.BlockService,
 	}
 	if err != nil {
 		return failed(api.StepBlock, "it accepts connections, but does not send the block; it "+
-			"may be a former holder")
+			"may be a former holder, or have reached a limit on traffic")
 	}
 	rest := strings.Join(whole.Segments()[2:], "/")
 	if rest == "" {

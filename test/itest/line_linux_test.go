@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -24,9 +25,11 @@ type lineRow struct {
 	files, size int
 	needs       string // a program
 	download    bool   // the peer has the folder as $CID
+	addFlags    string // for that folder
 	prepare     string
 	transfer    string
 	unmeasured  bool // the client's processor is slower than the line
+	rate        int  // the peer's traffic.rate; 0: none
 }
 
 func lineRows() []lineRow {
@@ -54,13 +57,20 @@ func lineRows() []lineRow {
 			transfer: fmt.Sprintf(helia, "4002/ws")},
 		{name: "Helia with many files", files: 2500, size: 8 << 10, needs: "node", download: true,
 			transfer: fmt.Sprintf(helia, "4001"), unmeasured: true},
+		{name: "Helia at the line's rate", files: 1, size: 30 << 20, needs: "node", download: true,
+			transfer: fmt.Sprintf(helia, "4001"), rate: homeLineBits / 8},
+		// Each block takes longer than Helia waits for a message.
+		{name: "Helia at a low rate", files: 1, size: 4 << 20, needs: "node", download: true,
+			transfer: fmt.Sprintf(helia, "4001"), rate: 80_000, addFlags: "--chunker size-1048576"},
+		{name: "kubo at a low rate", files: 1, size: 1 << 20, download: true, prepare: kubo,
+			transfer: "$KUBO pin add $CID", rate: 7000},
 		{name: "kubo", files: 1, size: 30 << 20, download: true, prepare: kubo,
 			transfer: "$KUBO pin add $CID"},
 	}
 }
 
-// Each client finishes, and uses four fifths of a home line. The peer has the upload budget of a
-// t3.medium.
+// Each client finishes, and uses four fifths of a home line, or of the peer's rate. The peer has
+// the upload budget of a t3.medium.
 func TestClientsOnAHomeLine(t *testing.T) {
 	if !testkit.FaultMode() {
 		t.Skip("takes minutes: run make fault-lines")
@@ -77,6 +87,9 @@ func (row lineRow) play(t *testing.T) {
 	}
 	r := newLineRig(t, testkit.TempTree(t, files))
 	r.env = append(r.env, fmt.Sprint("BYTES=", row.files*row.size))
+	if row.rate > 0 {
+		r.peer.limitTraffic(t, "rate", fmt.Sprint(row.rate))
+	}
 	if row.needs != "" {
 		testkit.Program(t, row.needs, row.needs)
 	}
@@ -90,12 +103,12 @@ func (row lineRow) play(t *testing.T) {
 	}
 	if row.download {
 		r.env = append(r.env, "CID="+r.run(r.server, "$KUBO --api /ip4/127.0.0.1/tcp/5001 "+
-			"--api-auth bearer:"+adminToken+" add -Qr --cid-version 1 files"))
+			"--api-auth bearer:"+adminToken+" add -Qr --cid-version 1 "+row.addFlags+" files"))
 	}
 	millis, err := strconv.Atoi(r.run(r.home, fmt.Sprintf(
 		"%s\nbegan=$(date +%%s%%3N)\n%s\necho $(($(date +%%s%%3N) - began))", row.prepare, row.transfer)))
 	testkit.Must(t, err)
-	percent := 100 * 8 * row.files * row.size / (homeLineBits / 1000 * millis)
+	percent := 100 * 8 * row.files * row.size / (cmp.Or(8*row.rate, homeLineBits) / 1000 * millis)
 	t.Logf("%d %% of the line, in %d s", percent, millis/1000)
 	if percent < 80 && !row.unmeasured {
 		t.Error("want at least 80 %")

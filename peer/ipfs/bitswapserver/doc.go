@@ -6,6 +6,9 @@
 // favour of others. Replies take at most 220 MiB (cacheBytes, maxEncoders, sharedPlaces and
 // frameSizer), and about 0.7 MiB more for each connection.
 //
+// A Limit paces and counts the replies to all clients but members. Only the order of their turns
+// makes clients wait for each other then.
+//
 // Not promised: a bound on incoming messages, which boxo reads. Bitswap's statistics count a block
 // when it is queued, even if the client cancels it later. They omit the blocks beyond a client's
 // first engineWants open wants.

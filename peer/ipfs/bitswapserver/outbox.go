@@ -10,6 +10,8 @@ import (
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/traffic"
 )
 
 const (
@@ -28,6 +30,7 @@ type outbox struct {
 	host     host.Host
 	messages *messageCache
 	frames   frameSizer
+	budget   *budget
 	lifetime context.Context
 	cancel   context.CancelFunc
 	senders  sync.WaitGroup
@@ -37,10 +40,10 @@ type outbox struct {
 	freePlaces int // of sharedPlaces
 }
 
-func newOutbox(ctx context.Context, h host.Host, store blockstore.Blockstore) *outbox {
+func newOutbox(ctx context.Context, h host.Host, store blockstore.Blockstore, l Limit) *outbox {
 	ctx, cancel := context.WithCancel(ctx)
 	return &outbox{host: h, messages: newMessageCache(store), lifetime: ctx, cancel: cancel,
-		queues: map[peer.ID]*queue{}, freePlaces: sharedPlaces}
+		budget: newBudget(l), queues: map[peer.ID]*queue{}, freePlaces: sharedPlaces}
 }
 
 func (o *outbox) close() {
@@ -83,42 +86,40 @@ func (o *outbox) removeAll(client peer.ID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if q := o.queues[client]; q != nil {
-		q.order = nil
-		clear(q.replies)
+		q.removeAll()
 	}
 }
 
 // serve sends a client's replies until it is idle. The queue outlives the stream, whose closing may
-// block, so that a client never has two goroutines.
+// block, so that a client never has two goroutines. Refused replies get a new chance in each round.
 func (o *outbox) serve(client peer.ID, q *queue) {
-	s := sender{host: o.host, client: client, messages: o.messages, frames: &o.frames}
+	s := &sender{host: o.host, client: client, messages: o.messages, frames: &o.frames,
+		flow: o.budget.Meter.Begin(traffic.Recipient{Client: traffic.Client{Peer: client.String()}})}
 	for o.lifetime.Err() == nil && !o.removeIfEmpty(client, q) {
 		o.host.ConnManager().TagPeer(client, sendingTag, sendingWeight)
-		for batch := o.awaitBatch(q); batch != nil; batch = o.awaitBatch(q) {
-			s.send(o.lifetime, batch)
+		for d := o.awaitDelivery(s, q); d.replies != nil; d = o.awaitDelivery(s, q) {
+			o.deliver(s, q, d)
 		}
+		s.flow.End()
 		s.closeStream()
 		o.host.ConnManager().UntagPeer(client, sendingTag)
 	}
 }
 
-// awaitBatch returns nil after idleTimeout, or when the outbox closes.
-func (o *outbox) awaitBatch(q *queue) []reply {
+// awaitDelivery returns no replies after idleTimeout, or when the outbox closes.
+func (o *outbox) awaitDelivery(s *sender, q *queue) delivery {
 	for o.lifetime.Err() == nil {
-		o.mu.Lock()
-		batch := q.takeBatch()
-		o.mu.Unlock()
-		if batch != nil {
-			return batch
+		if d := o.nextDelivery(s, q); d.replies != nil {
+			return d
 		}
 		select {
 		case <-q.added:
 		case <-o.lifetime.Done():
 		case <-time.After(idleTimeout):
-			return nil
+			return delivery{}
 		}
 	}
-	return nil
+	return delivery{}
 }
 
 func (o *outbox) removeIfEmpty(client peer.ID, q *queue) bool {

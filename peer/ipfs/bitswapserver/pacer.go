@@ -26,7 +26,10 @@ const (
 type pacer struct {
 	interval int // bytes between markers
 	unmarked int // bytes written since the last marker
-	last     *marker
+	// paused is the wait for the rate since the last marker. The line was idle meanwhile, so a quick
+	// confirmation does not show that it can carry more.
+	paused time.Duration
+	last   *marker
 }
 
 type marker struct {
@@ -42,15 +45,15 @@ func (p *pacer) wrote(ctx context.Context, stream network.Stream, bytes int) {
 	if p.unmarked < p.interval {
 		return
 	}
-	previous := p.last
+	previous, paused := p.last, p.paused
 	next := &marker{bytes: p.unmarked, ahead: p.unmarked, delay: make(chan time.Duration, 1)}
-	p.last, p.unmarked = next, 0
+	p.last, p.unmarked, p.paused = next, 0, 0
 	next.send(ctx, stream)
 	if previous == nil {
 		return
 	}
 	next.ahead += previous.bytes
-	delay := max(<-previous.delay, time.Millisecond)
+	delay := max(<-previous.delay, paused, time.Millisecond)
 	window := int64(previous.ahead) * int64(targetDelay) / int64(delay)
 	p.interval = max(minInterval, int(min(window/2, 2*int64(p.interval), maxInterval)))
 }

@@ -64,3 +64,25 @@ func TestPacerFillsTheLineButNotItsQueue(t *testing.T) {
 		}
 	}
 }
+
+// The line stays short of its capacity while many clients share the rate. Then they leave.
+func TestPacerAfterWaitsForTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &line{rate: 1_000_000, roundTrip: 30 * time.Millisecond, free: time.Now()}
+		p := pacer{interval: firstInterval}
+		defer p.wait()
+		var longest time.Duration
+		for piece := range 2000 {
+			if piece < 1000 && piece%4 == 0 {
+				<-time.After(time.Second / 2)
+				p.paused += time.Second / 2
+			}
+			queued := max(0, time.Until(l.free)) + largeFrame*time.Second/time.Duration(l.rate)
+			l.free, longest = time.Now().Add(queued), max(longest, queued)
+			p.wrote(t.Context(), refusedStream{line: l}, largeFrame)
+		}
+		if longest > 2200*time.Millisecond {
+			t.Errorf("the line's queue is up to %s", longest)
+		}
+	})
+}

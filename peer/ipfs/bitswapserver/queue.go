@@ -1,6 +1,7 @@
 package bitswapserver
 
 import (
+	"context"
 	"slices"
 
 	"github.com/ipfs/boxo/bitswap/message"
@@ -18,6 +19,8 @@ const (
 	sharedPlaces = 64 << 10
 	// batchBytes bounds a message with more than one reply.
 	batchBytes = 64 << 10
+	// replyOverhead is for the tags and lengths of a reply's fields.
+	replyOverhead = 8
 )
 
 type replyKind uint8
@@ -34,6 +37,9 @@ type reply struct {
 	blockSize int32 // of a wholeBlock
 	kind      replyKind
 }
+
+// size returns about how many bytes the reply takes in a message.
+func (r reply) size() int { return r.cid.ByteLen() + int(r.blockSize) + replyOverhead }
 
 func repliesOf(m message.BitSwapMessage) []reply {
 	var replies []reply
@@ -56,15 +62,23 @@ type queue struct {
 	added   chan struct{} // wakes the sender
 	// borrowed is the number of shared places. The queue keeps them, because its map never shrinks.
 	borrowed int
+
+	refused    map[cid.Cid]struct{} // the replies for which refuseBatch has returned dontHave
+	cancelWait context.CancelFunc   // ends the sender's wait for the rate
 }
 
 func newQueue() *queue {
-	return &queue{replies: map[cid.Cid]reply{}, added: make(chan struct{}, 1)}
+	return &queue{replies: map[cid.Cid]reply{}, added: make(chan struct{}, 1),
+		refused: map[cid.Cid]struct{}{}, cancelWait: func() {}}
 }
 
 // add reports whether it has queued the reply. A reply replaces one of a lower kind. free is the
 // number of unused shared places.
 func (q *queue) add(r reply, free *int) bool {
+	if _, refused := q.refused[r.cid]; refused { // a repeated want gets another refusal
+		delete(q.refused, r.cid)
+		syncs.Notify(q.added)
+	}
 	earlier, queued := q.replies[r.cid]
 	if queued && earlier.kind >= r.kind || !queued && !q.findPlace(free) {
 		return false
@@ -92,9 +106,27 @@ func (q *queue) findPlace(free *int) bool {
 func (q *queue) removeCancelled(wants []message.Entry) {
 	for _, want := range wants {
 		if want.Cancel {
-			delete(q.replies, want.Cid)
+			q.remove(want.Cid)
 		}
 	}
+	q.compact()
+}
+
+func (q *queue) removeAll() {
+	q.order = nil
+	clear(q.replies)
+	clear(q.refused)
+	q.cancelWait()
+}
+
+// remove leaves the CID in the order.
+func (q *queue) remove(c cid.Cid) {
+	delete(q.replies, c)
+	delete(q.refused, c)
+}
+
+// compact takes the CIDs of removed replies out of the order.
+func (q *queue) compact() {
 	if len(q.replies) < len(q.order) {
 		q.order = slices.DeleteFunc(q.order, func(c cid.Cid) bool {
 			_, queued := q.replies[c]
@@ -103,19 +135,52 @@ func (q *queue) removeCancelled(wants []message.Entry) {
 	}
 }
 
+// nextBatch returns the number and the size of the replies of the next message.
+func (q *queue) nextBatch() (count, size int) {
+	for _, c := range q.order {
+		larger := size + q.replies[c].size()
+		if larger > batchBytes && count > 0 {
+			break
+		}
+		count, size = count+1, larger
+	}
+	return count, size
+}
+
 // takeBatch removes and returns the replies of the next message.
 func (q *queue) takeBatch() []reply {
 	var batch []reply
+	count, _ := q.nextBatch()
+	for _, c := range q.order[:count] {
+		batch = append(batch, q.replies[c])
+		q.remove(c)
+	}
+	q.order = slices.Delete(q.order, 0, count)
+	return batch
+}
+
+// refuseBatch returns a message with dontHave for the replies that it has not yet refused. The
+// other kinds stay queued until the allowance has refilled, because kubo never repeats a want that
+// has had a reply.
+func (q *queue) refuseBatch() []reply {
+	if len(q.refused) == len(q.order) {
+		return nil
+	}
+	var batch []reply
 	size := 0
 	for _, c := range q.order {
-		r := q.replies[c]
-		size += c.ByteLen() + int(r.blockSize)
-		if size > batchBytes && len(batch) > 0 {
+		if _, refused := q.refused[c]; refused {
+			continue
+		}
+		refusal := reply{cid: c, kind: dontHave}
+		if size += refusal.size(); size > batchBytes {
 			break
 		}
-		batch = append(batch, r)
-		delete(q.replies, c)
+		batch = append(batch, refusal)
+		if q.refused[c] = struct{}{}; q.replies[c].kind == dontHave {
+			q.remove(c)
+		}
 	}
-	q.order = slices.Delete(q.order, 0, len(batch))
+	q.compact()
 	return batch
 }

@@ -2,6 +2,7 @@ package bitswapserver
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -9,10 +10,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/traffic"
 )
 
 // stallTimeout is how long a client may take to accept one piece of a message.
 const stallTimeout = 2 * time.Minute
+
+var errNoStream = errors.New("the client accepts no stream")
 
 // sender writes messages to one client. They share a stream, whose window grows with the line. A
 // new stream would wait for a round trip after 256 KiB. At 50 ms, one stream is 4.5 times as fast.
@@ -22,25 +27,37 @@ type sender struct {
 	messages *messageCache
 	frames   *frameSizer
 	pacer    pacer
+	flow     traffic.Flow
 
 	stream    network.Stream // nil until needed
 	stopWatch func() bool    // ends the stream's watch for the shutdown
 	piece     []byte         // the only data that a blocked write holds
 }
 
-// send writes one message. It retries once on a new stream, because the client may have ended the
-// old one. Then it drops the message, because the client refuses it or is gone.
-func (s *sender) send(ctx context.Context, batch []reply) {
-	for range 2 {
-		if s.stream == nil && s.openStream(ctx) != nil {
-			return
-		}
-		if s.write(ctx, batch) == nil {
-			return
-		}
+// send writes one message, and returns how many bytes it has written. After an error the next call
+// uses a new stream.
+func (s *sender) send(ctx context.Context, batch []reply) (written int, err error) {
+	if s.stream == nil && s.openStream(ctx) != nil {
+		return 0, errNoStream
+	}
+	if written, err = s.write(ctx, batch); err != nil {
 		_ = s.stream.Reset() // may be reset already
 		s.closeStream()
 	}
+	return written, err
+}
+
+// paused notes a wait for the rate. After a long one the next message gets a new stream, because
+// Helia resets an idle stream, and a write may not notice that.
+func (s *sender) paused(d time.Duration) {
+	s.pacer.paused += d
+	if d > idleTimeout {
+		s.closeStream()
+	}
+}
+
+func (s *sender) isConnected() bool {
+	return s.host.Network().Connectedness(s.client) == network.Connected
 }
 
 func (s *sender) openStream(ctx context.Context) error {
@@ -68,21 +85,21 @@ func (s *sender) closeStream() {
 	s.stream = nil
 }
 
-func (s *sender) write(ctx context.Context, batch []reply) error {
+func (s *sender) write(ctx context.Context, batch []reply) (written int, err error) {
 	o := &outgoing{replies: batch, protocol: s.stream.Protocol()}
 	defer s.messages.remove(o)
-	for offset := 0; offset == 0 || offset < o.size; offset += len(s.piece) {
-		var err error
-		if s.piece, err = s.messages.appendPiece(ctx, s.piece[:0], o, offset); err != nil {
-			return err
+	for written == 0 || written < o.size {
+		if s.piece, err = s.messages.appendPiece(ctx, s.piece[:0], o, written); err != nil {
+			return written, err
 		}
 		_ = s.stream.SetWriteDeadline(time.Now().Add(stallTimeout)) // a broken stream fails below
 		for frame := range slices.Chunk(s.piece, s.frames.size(s.stream.Conn(), len(s.piece))) {
-			if _, err := s.stream.Write(frame); err != nil {
-				return err
+			n, err := s.stream.Write(frame)
+			if written += n; err != nil {
+				return written, err
 			}
 		}
 		s.pacer.wrote(ctx, s.stream, len(s.piece))
 	}
-	return nil
+	return written, nil
 }

@@ -41,10 +41,11 @@ type Server struct {
 }
 
 // New starts a server, which reads the store with ctx. The caller must close it.
-func New(ctx context.Context, h host.Host, store blockstore.Blockstore,
+func New(ctx context.Context, h host.Host, store blockstore.Blockstore, limit Limit,
 	options ...server.Option) *Server {
 	zeros := sync.OnceValue(func() []byte { return make([]byte, maxBlockBytes) })
-	s := &Server{host: h, store: placeholderStore{store, zeros}, outbox: newOutbox(ctx, h, store)}
+	s := &Server{host: h, store: placeholderStore{store, zeros},
+		outbox: newOutbox(ctx, h, store, limit)}
 	// The engine serves nobody while its first client is at this limit, so there is none.
 	options = append(options, server.MaxOutstandingBytesPerPeer(0),
 		server.MaxQueuedWantlistEntriesPerPeer(engineWants))
