@@ -32,6 +32,9 @@ type Vitals struct {
 	// addresses.
 	Gateway string `json:"gateway,omitempty"`
 
+	// Traffic is nil unless the peer limits its traffic to outsiders.
+	Traffic *TrafficVitals `json:"traffic,omitempty"`
+
 	// SetAside lists directories of consensus data from before this peer rejoined as a new member. The
 	// data is damaged or, with ForeignMark in the name, holds changes that the cluster has lost.
 	SetAside []string `json:"set_aside,omitempty"`

@@ -173,6 +173,7 @@ const (
 	AlertLinks       = "links"       // running members cannot reach each other
 	AlertElections   = "elections"   // late heartbeats cause many elections
 	AlertMirrors     = "mirrors"     // a mirror or a published list has a problem
+	AlertTraffic     = "traffic"     // a peer's allowance of traffic is low or spent
 )
 
 // Verdict summarizes the state of the cluster in words.

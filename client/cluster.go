@@ -57,6 +57,11 @@ func (c *Client) Overview(ctx context.Context) (api.Overview, error) {
 	return call[api.Overview](ctx, c, route("GET /overview"))
 }
 
+// Traffic returns each peer's limits on traffic, and its largest users. It needs the scope admin.
+func (c *Client) Traffic(ctx context.Context) (api.Traffic, error) {
+	return call[api.Traffic](ctx, c, route("GET /traffic"))
+}
+
 // CollectGarbage removes unpinned blocks from all peers, or only the responding one if local.
 func (c *Client) CollectGarbage(ctx context.Context, local bool) (clusterapi.GlobalRepoGC, error) {
 	return call[clusterapi.GlobalRepoGC](ctx, c, route("POST /ipfs/gc").flag("local", local))

@@ -117,6 +117,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Events:     p.Events(), Audit: p.Audit(), Announcements: p.Public(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
+		Traffic: link.NewMethod(p, "/node/traffic", link.CallTimeout, d.trafficReport),
 		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, LeaderSelector: p.Lead(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
@@ -163,6 +164,7 @@ func (s overviewSource) Vitals(ctx context.Context) (api.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
 	v.Volunteer = s.d.conf.IsVolunteer()
 	v.Purges = s.d.purgeHealth()
+	v.Traffic = s.d.trafficVitals()
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
 	v.Expiring = s.d.expiry.expiringSoon()
 	v.Uncertified = s.d.expiry.uncertified()

@@ -164,6 +164,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchMirrors(func() ([]api.Mirror, error) {
 		return d.mirrors.List(consensus.WithStale(consensus.AsOperator(ctx)))
 	})
+	d.meter.WatchTraffic(d.trafficVitals)
 	d.meter.WatchPurges(d.purgeHealth)
 	d.meter.WatchBackups(func() *api.BackupVitals { return d.backups.Health(ctx) }, d.peer.Now)
 }

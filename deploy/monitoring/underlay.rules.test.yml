@@ -570,6 +570,21 @@ tests:
             exp_annotations:
               summary: "The gateway on one rejects 2 requests a second, because it is overloaded."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-gateway-is-full
+  - name: UnderlayTrafficLow
+    interval: 1m
+    input_series:
+      - {series: 'underlay_traffic_allowance_bytes{cluster="prod", instance="one"}', values: '60-5x6'}
+      - {series: 'underlay_traffic_allowance_capacity_bytes{cluster="prod", instance="one"}', values: '100x6'}
+      - {series: 'underlay_traffic_allowance_bytes{cluster="prod", instance="two"}', values: '50x6'}
+      - {series: 'underlay_traffic_allowance_capacity_bytes{cluster="prod", instance="two"}', values: '100x6'}
+    alert_rule_test:
+      - alertname: UnderlayTrafficLow
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "one has 30% of its allowance of traffic left, and refuses requests without a key at 20%."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-allowance-of-traffic-is-low
   - name: UnderlayPurgesWait
     interval: 1m
     input_series:

@@ -322,6 +322,14 @@ groups:
         annotations:
           summary: "The gateway on {{ $labels.instance }} rejects {{ $value | humanize }} requests a second, because it is overloaded."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-gateway-is-full
+      - alert: UnderlayTrafficLow
+        expr: |
+          underlay_traffic_allowance_bytes / underlay_traffic_allowance_capacity_bytes < 0.4
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its allowance of traffic left, and refuses requests without a key at 20%."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-allowance-of-traffic-is-low
   - name: underlay-s3
     rules:
       - alert: UnderlayPurgesWait

@@ -1097,6 +1097,21 @@ paths:
           content:
             application/json: { schema: { $ref: "#/components/schemas/Overview" } }
         "500": { $ref: "#/components/responses/Error" }
+  /traffic:
+    get:
+      operationId: traffic
+      summary: Show each peer's limits on traffic to outsiders, and its largest users.
+      responses:
+        "200":
+          description: All members, by name.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [peers]
+                properties:
+                  peers: { type: array, items: { $ref: "#/components/schemas/PeerTraffic" } }
+        "500": { $ref: "#/components/responses/Error" }
   /access/directory:
     get:
       operationId: directory
@@ -2165,6 +2180,40 @@ components:
             On the leader: by ID, the reason why a new member that has caught up has no vote.
           additionalProperties: { type: string }
         caution: { type: string, description: Why no further disk may be replaced now. }
+    TrafficLimits:
+      type: object
+      description: A peer's limits on traffic, in bytes. Absent if it has none; it then counts nothing.
+      required: [sent]
+      properties:
+        rate: { type: integer, description: The limit for one second. }
+        sent: { type: integer, description: Since the peer's start. }
+        allowance:
+          type: object
+          required: [monthly, capacity, left, state]
+          properties:
+            monthly: { type: integer, description: The refill in 30 days. }
+            capacity: { type: integer, description: The most that the allowance holds. }
+            left: { type: integer }
+            state: { type: string, enum: [ok, low, keys_only, spent] }
+    PeerTraffic:
+      type: object
+      description: The list of keys is complete, and its entry without a name has all other traffic. The others have the ten largest.
+      required: [id, name]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        error: { type: string, description: Why the other fields are unknown. }
+        limits: { $ref: "#/components/schemas/TrafficLimits" }
+        since: { type: string, format: date-time, description: The start of the time that the lists cover. }
+        keys: { $ref: "#/components/schemas/TrafficUsers" }
+        clients: { $ref: "#/components/schemas/TrafficUsers" }
+        roots: { $ref: "#/components/schemas/TrafficUsers" }
+    TrafficUsers:
+      type: array
+      items:
+        type: object
+        required: [name, bytes]
+        properties: { name: { type: string }, bytes: { type: integer } }
     Overview:
       type: object
       required: [at, asked, leader, term, pins, peers, alerts, verdict]
@@ -2203,7 +2252,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -2384,6 +2433,7 @@ components:
             waiting: { type: integer }
             longest: { type: number, description: Seconds that the oldest has waited for this leader. }
             failures: { type: array, items: { type: string }, description: Errors of the last calls. }
+        traffic: { $ref: "#/components/schemas/TrafficLimits" }
         faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
         failing_mirrors: { type: array, items: { type: string }, description: Mirrors with a problem. }
         partial_mirrors: { type: integer, description: The number of mirrors that lack a part of their source. }

@@ -47,6 +47,7 @@ func functions(a assets) template.FuncMap {
 		"backup":      human.Backup,
 		"snapshot":    human.Snapshot,
 		"public":      human.PublicReachability,
+		"allowances":  human.Allowances,
 		"move":        human.Move,
 		"state":       stateOf,
 		"replication": replication,

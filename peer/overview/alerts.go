@@ -124,7 +124,7 @@ func (d draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 			p.Label(), human.Plural(int(n), "damaged block"))
 	}
 	addExpiryAlerts(p, add)
-	found = append(found, publicAlerts(p)...)
+	found = slices.Concat(found, publicAlerts(p), trafficAlerts(p))
 	if other := d.withSameNode(p); other != "" {
 		add(api.AlertNodes, "Stop the peer that has the copy, delete ipfs/config in its data directory, "+
 			"and start it again.", "%s runs the same IPFS node as %s, so adds can stall. One has a copy "+

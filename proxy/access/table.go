@@ -116,6 +116,7 @@ func clusterRows() []Route {
 			"POST /replication",
 			"POST /upgrade/finish",
 		),
+		Row{Needs: Admin, On: "the traffic of visitors"}.For("GET /traffic"),
 		Row{Needs: Admin, On: "the audit log"}.For("GET /audit"),
 		Row{Needs: Admin, On: "members", Audited: true}.For(
 			"POST /peers",

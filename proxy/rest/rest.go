@@ -41,6 +41,7 @@ type Options struct {
 	Overview       *overview.Collector
 	Announcements  Announcements
 	Links          *link.Survey[api.Links]
+	Traffic        *link.Method[struct{}, api.PeerTraffic]
 	Denylist       Denylist
 	Audit          Audit
 	Peers          link.Members
@@ -174,6 +175,7 @@ func (h *handlers) routes() []access.Route {
 		{Pattern: "POST " + member.VerifyPath, Handle: h.verify, Forwarded: true},
 		{Pattern: "GET /events", Handle: h.events},
 		{Pattern: "GET /overview", Handle: Returns(h.overview)},
+		{Pattern: "GET /traffic", Handle: Returns(h.traffic)},
 		{Pattern: "GET /health", Handle: h.health},
 		{Pattern: "GET /health/alerts", Handle: Returns(h.alerts)},
 		{Pattern: "GET /health/bandwidth", Handle: Returns(h.bandwidth)},

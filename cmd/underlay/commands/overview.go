@@ -104,6 +104,8 @@ type peerOverview struct {
 	Verified time.Time `json:"verified,omitzero"`
 	// Public is absent if the peer does not join the public IPFS network.
 	Public *api.PublicVitals `json:"public,omitempty"`
+	// Traffic is absent if the peer does not limit its traffic.
+	Traffic *api.TrafficVitals `json:"traffic,omitempty"`
 }
 
 func showOverview(ctx context.Context, s *cli.Session) error {
@@ -200,6 +202,7 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 		o.Behind = &p.Behind
 		o.RepoSize = &p.Disk.Used
 		o.StorageMax = &most
+		o.Traffic = p.Traffic
 	}
 	return o
 }
@@ -246,6 +249,9 @@ func (o overview) print(s *cli.Session) {
 	o.printFeatures(s, "", func(f cli.Status) []string { return f.Protection.Lines })
 	if text := human.PublicReachability(o.reported); text != "" {
 		s.Printf("Public  %s", text)
+	}
+	if text := human.Allowances(o.reported); text != "" {
+		s.Printf("Traffic %s", cli.Printable(text))
 	}
 	if text := describeUpgrade(o.Upgrade); text != "" {
 		s.Printf("Upgrade %s", cli.Printable(text))
