@@ -173,7 +173,7 @@ func (a *allowance) takeSaved(c Class, n float64) (saved <-chan struct{}, err er
 	case a.closed || a.used+n > a.sendsUpTo(c):
 		return nil, ErrSpent
 	case !a.unsaved && a.used+n > a.saved:
-		a.wanted += n
+		a.wanted = max(a.wanted, min(a.wanted+n, a.sendsUpTo(c)-a.used))
 		return a.requestSave(), nil
 	}
 	a.book(n)

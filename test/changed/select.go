@@ -30,6 +30,7 @@ func nearest() map[string]string {
 		"feature/s3":         "s3test/stories s3test/privacy s3test/guards s3test/limits",
 		"feature/sites":      "itest/publish* itest/acme itest/editors",
 		"gateway":            "itest/gateway* itest/deny itest/web",
+		"internal/traffic":   "itest/traffic",
 		"peer/ipfs":          "itest/blocks itest/collect itest/damage*",
 		"peer/members":       "itest/members itest/replace itest/upgrade_story",
 		"peer/pins":          "itest/copies itest/freespace itest/repin",

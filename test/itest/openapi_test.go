@@ -156,6 +156,7 @@ func TestOpenAPI(t *testing.T) {
 		{"consensus", http.MethodGet, "/health/consensus", "", 200},
 		{"alive", http.MethodGet, "/healthz", "", 200},
 		{"ready", http.MethodGet, "/readyz", "", 200},
+		{"traffic", http.MethodGet, "/traffic", "", 200},
 		{"overview", http.MethodGet, "/overview", "", 200},
 		{"rotateSecret", http.MethodPost, "/secret", secret, 200},
 		{"rotateSecret", http.MethodPost, "/secret", secret, 409},

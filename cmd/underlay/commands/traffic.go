@@ -3,8 +3,6 @@ package commands
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,10 +25,6 @@ func trafficCommand(g *cli.Globals) *cobra.Command {
 
 func showTraffic(ctx context.Context, s *cli.Session, _ []string) error {
 	all, err := s.API.Traffic(ctx)
-	if cli.IsStatus(err, http.StatusNotFound) {
-		return fmt.Errorf("this peer runs an older release, which does not count traffic; ask an "+
-			"upgraded peer: %w", err)
-	}
 	if err != nil {
 		return err
 	}
