@@ -64,11 +64,12 @@ func (g *Gateway) limitRows() []Setting {
 			"Addresses and prefixes without the limits client_rate, client_requests and "+
 				"client_connections."),
 		live(&g.ClientRate, "gateway.client_rate", "100", atLeast(0),
-			"Maximum average requests a second of one client; an IPv6 client is a /64; 0: no limit."),
+			"Maximum average requests a second of one client; further ones wait briefly. An IPv6 client "+
+				"is a /64; 0: no limit."),
 		live(&g.ClientBurst, "gateway.client_burst", "500", atLeast(1),
-			"Maximum requests that one client may send at once."),
+			"Maximum requests that one client may send at once before client_rate applies."),
 		live(&g.ClientRequests, "gateway.client_requests", "256", atLeast(0),
-			"Maximum running requests of one client; 0: no limit."),
+			"Maximum running requests of one client; further ones wait briefly; 0: no limit."),
 		fixed(&g.ClientConnections, "gateway.client_connections", "256", atLeast(0),
 			"Maximum connections of one client; 0: no limit."),
 		fixed(&g.MaxConnections, "gateway.max_connections", "8192", atLeast(0),

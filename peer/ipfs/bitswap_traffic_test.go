@@ -36,23 +36,23 @@ func openMetered(t *testing.T, limits traffic.Limits) (*core.IpfsNode, *traffic.
 	return node, meter
 }
 
-// expectMemberIsExempt fetches a large block over Bitswap as a member.
-func expectMemberIsExempt(t *testing.T, node *core.IpfsNode, meter *traffic.Meter) {
+// fetchAsMember fetches a large block over Bitswap, which would take minutes at a low rate.
+func fetchAsMember(t *testing.T, node *core.IpfsNode) {
 	t.Helper()
 	member := newBitswapClient(t, node, bsnet.ProtocolBitswap)
 	members, err := Members(node)
 	testkit.Must(t, err)
 	members.Admit(member.host.ID(), "")
-	before, cids := meter.Level().Sent, addRandomBlocks(t, node, 1, 2<<20)
+	cids := addRandomBlocks(t, node, 1, 3<<20)
 	member.ask(t, wantBlock, cids...)
 	member.await(t, "block", cids...)
-	if counted := meter.Level().Sent - before; counted > 1<<20 {
-		t.Errorf("the meter has counted %d bytes while a member was served", counted)
-	}
 }
 
 func TestBitswapWithASpentAllowance(t *testing.T) {
 	node, meter := openMetered(t, traffic.Limits{Monthly: 100 << 20})
+	if fetchAsMember(t, node); meter.Level().Left != meter.Level().Capacity {
+		t.Errorf("a member's block is counted: %+v", meter.Level())
+	}
 	c := newBitswapClient(t, node, bsnet.ProtocolBitswap)
 	first, later := addRandomBlocks(t, node, 1, 1<<20), addRandomBlocks(t, node, 4, 4<<10)
 	queued, wanted, asked, cancelled := later[0], later[1], later[2], later[3]
@@ -76,7 +76,7 @@ func TestBitswapWithASpentAllowance(t *testing.T) {
 	c.replies.Delete(wanted)
 	c.ask(t, wantBlock, wanted)
 	c.await(t, "missing", wanted)
-	expectMemberIsExempt(t, node, meter)
+	fetchAsMember(t, node)
 
 	meter.Set(traffic.Limits{Monthly: 200 << 20})
 	c.await(t, "block", queued, wanted)
@@ -93,7 +93,7 @@ func TestBitswapWithASpentAllowance(t *testing.T) {
 
 // Waiting clients delay no member, no client after they have gone, and no stop.
 func TestBitswapClientsWaitForTheRate(t *testing.T) {
-	node, meter := openMetered(t, traffic.Limits{Rate: 10_000})
+	node, _ := openMetered(t, traffic.Limits{Rate: 10_000})
 	large, small := addRandomBlocks(t, node, 1, 3<<20), addRandomBlocks(t, node, 1, 5000)
 	var waiting []*bitswapClient
 	for i := range 6 {
@@ -104,7 +104,7 @@ func TestBitswapClientsWaitForTheRate(t *testing.T) {
 		stat, err := node.Bitswap.Stat()
 		return err == nil && stat.BlocksSent == 6
 	})
-	expectMemberIsExempt(t, node, meter)
+	fetchAsMember(t, node)
 	c := newBitswapClient(t, node, bsnet.ProtocolBitswap)
 	c.ask(t, pb.Message_Wantlist_Have, large...)
 	c.await(t, "have", large...)
