@@ -113,7 +113,7 @@ func fetchFromApp(b *browser.Tab, c *Cluster, cache *CDN) {
 	refused := fmt.Sprintf(`(async () => {
 		for (let n = 0; n < 3000; n++) {
 			const r = await fetch(%q, {method: 'POST', body: 'an upload'})
-			if (r.status != 200) return [r.status + '', r.headers.get('Retry-After')]
+			if (r.status != 405) return [r.status + '', r.headers.get('Retry-After')]
 		}
 	})()`, url)
 	if got := browser.Evaluate[[]string](b, refused); len(got) != 2 || got[0] != "429" ||
