@@ -205,20 +205,25 @@ func TestWaitForTheRateIsNoStall(t *testing.T) {
 
 func TestStalledReaderIsDroppedUnderARate(t *testing.T) {
 	node := newNode(t, false, nil)
-	file := add(t, node, files.NewBytesFile(testkit.Noise(0, 1<<20))).String()
-	synctest.Test(t, func(t *testing.T) {
-		conn := startOnPipes(t, Options{Node: node, Traffic: openMeter(t, traffic.Limits{Rate: 10_000}),
-			Limits: Limits{MinSendRate: 4096}}).Dial()
-		_, err := io.WriteString(conn, "GET "+file+" HTTP/1.1\r\nHost: 127.0.0.1\r\n"+
-			"Connection: close\r\n\r\n")
-		testkit.Must(t, err)
-		_, err = io.ReadFull(conn, make([]byte, 50_000))
-		testkit.Must(t, err)
-		time.Sleep(2 * time.Minute)
-		if rest, _ := io.ReadAll(conn); len(rest) > 0 {
-			t.Errorf("%d more bytes arrived", len(rest))
-		}
-	})
+	for size, read := range map[int]int{1 << 20: 50_000, 100: 0} {
+		file := add(t, node, files.NewBytesFile(testkit.Noise(0, size))).String()
+		synctest.Test(t, func(t *testing.T) {
+			m := openMeter(t, traffic.Limits{Rate: 10_000})
+			conn := startOnPipes(t, Options{Node: node, Traffic: m,
+				Limits: Limits{MinSendRate: 4096}}).Dial()
+			other := m.Begin(traffic.Recipient{}) // makes the first piece wait
+			testkit.Must(t, other.Take(t.Context(), 500))
+			_, err := io.WriteString(conn, "GET "+file+" HTTP/1.1\r\nHost: 127.0.0.1\r\n"+
+				"Connection: close\r\n\r\n")
+			testkit.Must(t, err)
+			_, err = io.ReadFull(conn, make([]byte, read))
+			testkit.Must(t, err)
+			time.Sleep(2 * time.Minute)
+			if rest, _ := io.ReadAll(conn); len(rest) > 0 {
+				t.Errorf("%d more bytes of %d arrived", len(rest), size)
+			}
+		})
+	}
 }
 
 // One client's downloads hold all slots and wait for the rate. Another client's page gets a slot,
