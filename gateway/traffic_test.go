@@ -22,7 +22,7 @@ import (
 )
 
 func openMeter(t testing.TB, l traffic.Limits) *traffic.Meter {
-	m := traffic.Open(t.Context(), traffic.Options{Limits: l, NewPeer: true,
+	m := traffic.Open(t.Context(), traffic.Options{Limits: l,
 		File: filepath.Join(t.TempDir(), "traffic.json"), Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { testkit.Must(t, m.Close()) })
 	return m

@@ -18,8 +18,7 @@ const largestUsers = 10
 // openTraffic opens the meter that all senders to outsiders share.
 func (d *daemon) openTraffic(ctx context.Context) {
 	d.traffic = traffic.Open(ctx, traffic.Options{Limits: d.conf.Traffic.Limits(),
-		File: filepath.Join(d.conf.DataDir, trafficFile), NewPeer: !hasPeer(d.conf.DataDir),
-		Logger: d.log(logging.Peer)})
+		File: filepath.Join(d.conf.DataDir, trafficFile), Logger: d.log(logging.Peer)})
 }
 
 // trafficVitals returns this peer's limits on traffic, or nil if it has none.

@@ -16,7 +16,7 @@ import (
 func TestOnlyAnonymousReadsAreMetered(t *testing.T) {
 	t.Parallel()
 	m := traffic.Open(t.Context(), traffic.Options{Limits: traffic.Limits{Monthly: 2e6},
-		NewPeer: true, File: filepath.Join(t.TempDir(), "traffic.json"),
+		File:   filepath.Join(t.TempDir(), "traffic.json"),
 		Logger: slog.New(slog.DiscardHandler)})
 	defer m.Close()
 	s := startServer(t)

@@ -28,10 +28,9 @@ const (
 // allowance is a bucket of bytes that refills by the monotonic clock. Most senders only subtract
 // from credit, and settle books that later.
 type allowance struct {
-	file    stateFile
-	newPeer bool
-	logger  *slog.Logger
-	wake    chan<- struct{} // makes the meter call saveIfDue
+	file   stateFile
+	logger *slog.Logger
+	wake   chan<- struct{} // makes the meter call saveIfDue
 
 	// credit is the bytes that any class may take, and that the file already counts as used.
 	credit atomic.Int64

@@ -21,7 +21,7 @@ const (
 )
 
 func newOptions(t testing.TB, l Limits) Options {
-	return Options{Limits: l, File: filepath.Join(t.TempDir(), "traffic.json"), NewPeer: true,
+	return Options{Limits: l, File: filepath.Join(t.TempDir(), "traffic.json"),
 		Logger: slog.New(slog.DiscardHandler)}
 }
 
@@ -120,7 +120,7 @@ func TestLevelAfterAStart(t *testing.T) {
 		"later clock": {between: func(*Options) { time.Sleep(400 * day) }, least: 0.3, most: 0.3},
 		"raised":      {between: func(o *Options) { o.Monthly *= 2 }, least: 1.3, most: 1.3},
 		"lowered":     {between: func(o *Options) { o.Monthly /= 2 }},
-		"missing":     {between: func(o *Options) { os.Remove(o.File) }, least: 0.5, most: 0.5},
+		"missing":     {between: func(o *Options) { os.Remove(o.File) }, least: 1, most: 1},
 		"cut":         {between: func(o *Options) { os.Truncate(o.File, 9) }, least: 0.21, most: 0.22},
 		"wrong digit": {between: replace(`"used":7`, `"used":1`), least: 0.21, most: 0.22},
 		"unwritable": {between: func(o *Options) { o.File = filepath.Join(o.File+"-not", "file") },
@@ -135,7 +135,7 @@ func TestLevelAfterAStart(t *testing.T) {
 					crash(m)
 				}
 				m.Close()
-				if o.NewPeer = false; c.between != nil {
+				if c.between != nil {
 					c.between(&o)
 				}
 				wantAbout(t, "sent", send(t, open(t, o), WithKey, monthly), c.least*capacity-10_000,
@@ -204,7 +204,6 @@ func TestAnyThirtyDays(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			o := newOptions(t, Limits{Monthly: small})
 			m := open(t, o)
-			o.NewPeer = false
 			var sent []int
 			for i := range 45 * day / step {
 				sent = append(sent, 0)

@@ -47,10 +47,8 @@ type Limits struct {
 type Options struct {
 	Limits
 	// File keeps the level of the allowance. Only a meter with an allowance writes it.
-	File string
-	// NewPeer means that the peer has never run, so a missing file is no loss.
-	NewPeer bool
-	Logger  *slog.Logger
+	File   string
+	Logger *slog.Logger
 }
 
 // Meter is shared by all senders of a peer. Any goroutine may call its methods. A nil Meter and one
@@ -75,8 +73,7 @@ type activeLimits struct {
 // provides values. A fault of the file is logged, and lowers the allowance.
 func Open(ctx context.Context, o Options) *Meter {
 	m := &Meter{wake: make(chan struct{}, 1)}
-	m.allowance = &allowance{file: stateFile(o.File), newPeer: o.NewPeer, logger: o.Logger,
-		wake: m.wake}
+	m.allowance = &allowance{file: stateFile(o.File), logger: o.Logger, wake: m.wake}
 	m.Set(o.Limits)
 	ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 	m.running.Go(func() { m.maintain(ctx) })

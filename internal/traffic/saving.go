@@ -12,9 +12,6 @@ const (
 	// The file counts between minAdvance and maxAdvance as used before it is sent.
 	minAdvance = 1.0 / 4096
 	maxAdvance = 1.0 / 128
-	// levelWithoutFile is the first level if an existing peer has no file. Usually the allowance has
-	// just been turned on.
-	levelWithoutFile = 0.5
 	// levelWithFaultyFile is the highest first level if the file is damaged or cannot be written. The
 	// fault may recur at every start, so recipients without a key get little more than the refill.
 	levelWithFaultyFile = reserve + 2*headroom
@@ -58,9 +55,6 @@ func (a *allowance) load() {
 		a.logger.Warn("the level of the traffic allowance is lost, so it starts nearly spent",
 			"error", err)
 		a.used = a.capacity * (1 - levelWithFaultyFile)
-	case !a.newPeer:
-		a.logger.Info("the traffic allowance has no saved level, so it starts half full")
-		a.used = a.capacity * (1 - levelWithoutFile)
 	}
 	a.due = true
 }

@@ -22,7 +22,7 @@ import (
 // openMetered opens a node with limits on traffic. Its settings ask for kubo's server in vain.
 func openMetered(t *testing.T, limits traffic.Limits) (*core.IpfsNode, *traffic.Meter) {
 	t.Helper()
-	meter := traffic.Open(t.Context(), traffic.Options{Limits: limits, NewPeer: true,
+	meter := traffic.Open(t.Context(), traffic.Options{Limits: limits,
 		File: filepath.Join(t.TempDir(), "traffic.json"), Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { _ = meter.Close() })
 	node, err := Open(t.Context(), Options{Dir: t.TempDir(), CloseTimeout: 10 * time.Second,
