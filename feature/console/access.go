@@ -22,6 +22,7 @@ func accessRows() []access.Route {
 			"GET /ui",
 			"GET /ui/{rest...}",
 		),
+		access.Row{Needs: access.Read, On: "content"}.For("GET /ui/pins/{cid}/download"),
 		access.Row{Needs: access.Pin, On: "pins", Does: access.QueriesNetwork, Shared: true}.For(
 			"POST /ui/retry",
 			"POST /ui/pins",

@@ -76,6 +76,8 @@ func parseCID(text string) (clusterapi.Cid, error) {
 type pinData struct {
 	pinWithRevision
 	Link, Size string
+	Download   string
+	NeedsKey   bool // the gateway serves nothing without a key
 	Done       notice
 	State      pinState
 	Owner      string
@@ -136,7 +138,8 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	if c.r.Header.Get("HX-Request") == "" {
 		d.ReadOnly = pg.pins.checkEditable(c, pin.Cid)
 		d.Removable = pg.pins.mayRemove(c, pin.Cid)
-		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
+		d.Link, d.Download = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
+		d.NeedsKey = c.needsKey()
 		at := pg.trees.rootOfPin(c, d.Title(), pin.Cid)
 		if !d.Stuck {
 			// Use a short timeout, so that a slow preview does not hold up the pin's page.
