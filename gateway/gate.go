@@ -128,17 +128,12 @@ func unknownAccess(err error) error {
 }
 
 // requireKey applies gatewayconf.Nothing to the requests that have no root too, and refuses before
-// any name is resolved. Private links have their own secrets. If a website has such a path, admit
-// refuses it.
+// any name is resolved.
 func (g *gate) requireKey(next http.Handler) http.Handler {
 	if g.withoutKey != gatewayconf.Nothing {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isPrivate(r) {
-			next.ServeHTTP(w, r)
-			return
-		}
 		if _, err := g.admit(r, content.Root{}); err != nil {
 			pages.Explain(w, pages.NeedsKey(err))
 			http.Error(w, err.Error(), http.StatusForbidden)
@@ -152,7 +147,8 @@ func (g *gate) requireKey(next http.Handler) http.Handler {
 func markKeyed(h http.Header) {
 	markOwnOnly(h)
 	markSandboxed(h)
-	h.Set("Referrer-Policy", "no-referrer") // the page's address may have the key
+	// A page's address may have the key. After a redirect, a listed origin must still be named.
+	h.Set("Referrer-Policy", "strict-origin")
 }
 
 // markOwnOnly lets only the visitor's own browser keep a response. It keeps no page, because a 304

@@ -166,9 +166,19 @@ func TestPathsWithoutARoot(t *testing.T) {
 	}
 	before := nothing.names.lookups.Load()
 	nothing.expect(t, "any.linked.test/", "403", "needs a key", gatewayconf.KeyHeader)
+	nothing.expect(t, "any.ipns.dweb.test/_underlay/link", "403")
 	if nothing.names.lookups.Load() != before {
 		t.Error("a stranger has made a closed gateway resolve a name")
 	}
+}
+
+// The gateway's own pages link only to addresses that it serves.
+func TestPagesUnderPins(t *testing.T) {
+	t.Parallel()
+	g := startGated(t, gatewayconf.Pins, nil)
+	listing := "/ipfs/" + g.names.roots["pinned"].String() + "/d/"
+	g.expect(t, listing, `translate="no" href="`+listing+`e"`, "!/ipfs/"+testkit.BlockCID("pinned"))
+	g.expect(t, "/", "only the content that its owners have pinned")
 }
 
 // Other nodes get the blocks that a member has, and start no search.
@@ -310,6 +320,6 @@ func TestKeyedResponses(t *testing.T) {
 	g.expectWith(t, key, "/ipfs/"+site+"/a.mp4", "Policy: sandbox allow-same-origin\n")
 	for _, address := range []string{"site.test/", "site.test/missing"} {
 		g.expectWith(t, key, address, "\nCache-Control: private, no-store", "!X-Accel", "!max-age=60",
-			"Policy: sandbox\n", "Policy: img-src *", "Referrer-Policy: no-referrer")
+			"Policy: sandbox\n", "Policy: img-src *", "Referrer-Policy: strict-origin")
 	}
 }

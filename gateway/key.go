@@ -22,8 +22,8 @@ var keyNames = [...]struct{ header, parameter string }{
 // the header.
 const maxKeysPerName = 2
 
-// takeKey moves the keys in a request's query into its header, so that no later step logs or
-// repeats them. Only a redirect that stays on this gateway gets them back.
+// takeKey moves the keys in a request's query into its header, so that no later step repeats
+// them. Only a redirect that stays on this gateway gets them back.
 func (h hostRules) takeKey(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !mayHaveKey(r.URL.RawQuery) {
@@ -63,8 +63,6 @@ func moveKeys(r *http.Request) string {
 		}
 	}
 	r.URL.RawQuery = strings.Join(others, "&")
-	r.RequestURI, _, _ = strings.Cut(r.RequestURI, "?")
-	r.RequestURI = withParameters(r.RequestURI, r.URL.RawQuery)
 	return strings.Join(keys, "&")
 }
 

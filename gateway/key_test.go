@@ -100,6 +100,7 @@ func TestKeyStaysHere(t *testing.T) {
 			}
 		}
 	}
+	g.expect(t, "/ipfs/"+root+"?filename=a?"+key, "403")
 	text := string(testkit.ReadFile(t, log.Name()))
 	if strings.Contains(text, validKey) || !strings.Contains(text, "/missing") {
 		t.Errorf("the log must have the failed requests, without their key:\n%s", text)
@@ -133,16 +134,15 @@ func FuzzMoveKeys(f *testing.F) {
 	f.Add("a=b&gatewayKey=c&&d")
 	f.Add("pinataGatewayToken&x=gatewayKey=")
 	f.Fuzz(func(t *testing.T, query string) {
-		r := &http.Request{URL: &url.URL{RawQuery: query}, RequestURI: "/?" + query, Header: http.Header{}}
+		r := &http.Request{URL: &url.URL{RawQuery: query}, Header: http.Header{}}
 		keys := moveKeys(r)
 		for parameter := range strings.SplitSeq(r.URL.RawQuery, "&") {
 			if name, _, _ := strings.Cut(parameter, "="); keyHeaderFor(name) != "" {
 				t.Errorf("%q keeps a key: %q", query, r.URL.RawQuery)
 			}
 		}
-		if lost := len(query) - len(keys) - len(r.URL.RawQuery); lost != 0 && (lost != 1 || keys == "") ||
-			r.RequestURI != withParameters("/", r.URL.RawQuery) {
-			t.Errorf("%q became %q and %q", query, keys, r.RequestURI)
+		if lost := len(query) - len(keys) - len(r.URL.RawQuery); lost != 0 && (lost != 1 || keys == "") {
+			t.Errorf("%q became %q and %q", query, keys, r.URL.RawQuery)
 		}
 	})
 }

@@ -16,14 +16,13 @@ func isPrivate(r *http.Request) bool {
 }
 
 // keepPrivate keeps the responses below gatewayconf.PrivatePath out of caches and search engines,
-// whichever step sends them. It hides the query from the steps that log the request's address.
+// whichever step sends them.
 func keepPrivate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isPrivate(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		r.RequestURI, _, _ = strings.Cut(r.RequestURI, "?")
 		headerhook.Serve(next, w, r, markPrivate)
 	})
 }

@@ -78,9 +78,9 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return withSteps(http.HandlerFunc(serve),
-		hosts.takeKey,           // no log, page or foreign host gets a key
+		hosts.takeKey,           // no page or foreign host gets a key
 		echoCDNCheck,            // a check of the CDN can tell fresh responses
-		keepPrivate,             // no cache or log keeps anything of a private link
+		keepPrivate,             // no cache keeps anything of a private link
 		headers(gw.HTTPHeaders), // cross-origin pages can read every response
 		identifyClient(o),       // client, host and scheme are right behind any proxy
 		withCanonicalHost,       // each host has one canonical name
@@ -91,7 +91,6 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		catchUp(o.Sites),        // acknowledged names and denials are in force
 		o.Sites.Wrap,            // certificate challenges, domain checks, HTTPS
 		meter,                   // all other responses count towards the peer's traffic
-		entry.requireKey,        // a closed gateway serves strangers only private links
 		// Cached files skip the steps below, if the host needs no lookup or is a known name.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			if hosts.servesFiles(r) {
@@ -102,6 +101,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		}),
 		withCleanPath,           // before host names become a part of paths
 		privateLinks,            // they have no content path, and bypass the cache
+		entry.requireKey,        // a closed gateway serves strangers nothing else
 		names.builtinPages(own), // gateway hosts have built-in pages
 		protocolLinks,           // ipfs:// links become paths
 		names.locate,            // from here on, all requests have a content path

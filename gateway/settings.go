@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/pages"
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
 // contentOptions returns the options of the content handler. They follow the node's Gateway
@@ -40,6 +41,7 @@ func (g *Gateway) contentOptions(o Options, cfg *config.Config,
 		MaxUnixFSDAGResponseSize:    int64(o.Limits.MaxResponseSize),
 	}
 	own := pages.Options{Landing: o.LandingPage, Robots: o.RobotsFile, Logger: o.Logger,
+		PinsOnly:    o.Access.WithoutKey == gatewayconf.Pins,
 		PlainErrors: gw.DisableHTMLErrors.WithDefault(config.DefaultDisableHTMLErrors),
 		Diagnostics: gw.DiagnosticServiceURL.WithDefault(config.DefaultDiagnosticServiceURL)}
 	if o.LandingPage == "" {

@@ -81,7 +81,10 @@ func (p *Pages) landing() (http.Handler, error) {
 		}
 		return staticPage("text/html; charset=utf-8", page), nil
 	}
-	page, err := p.render(context.Background(), "landing.html", struct{ Style template.CSS }{p.style})
+	page, err := p.render(context.Background(), "landing.html", struct {
+		Style    template.CSS
+		PinsOnly bool
+	}{p.style, p.PinsOnly})
 	if err != nil {
 		return nil, err
 	}

@@ -138,16 +138,18 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *errorIn
 	if explained {
 		shown = held.cause.problem
 	}
+	// The query may have the secret of a link, or a key under a misspelt name.
+	path, _, _ := strings.Cut(r.RequestURI, "?")
 	if explained || !isFailure(r, status) { // any visitor can cause these
 		p.Logger.Debug("gateway refused a request", "status", status, "method", r.Method,
-			"path", r.RequestURI, "error", message)
+			"path", path, "error", message)
 	} else {
 		shown.RequestID = request.ID(r.Context())
 		if shown.RequestID == "" {
 			shown.RequestID = rand.Text()[:12]
 		}
 		p.Logger.Error("gateway failed", "request", shown.RequestID, "status", status,
-			"method", r.Method, "path", r.RequestURI, "error", message)
+			"method", r.Method, "path", path, "error", message)
 	}
 	for _, name := range []string{"Content-Length", "Content-Encoding", "Content-Disposition", "Etag",
 		"Last-Modified", "Accept-Ranges", "Content-Location", "Expires", "Surrogate-Control",

@@ -71,7 +71,7 @@ func (e Entry) Badge() string {
 // List returns the page of a directory. Under a published name it assumes no knowledge of CIDs.
 func (p *Pages) List(ctx context.Context, l Listing) ([]byte, error) {
 	data := &listingData{Listing: l, Style: p.style, Heading: l.Title, At: l.Root + "/",
-		Breadcrumbs: assets.Breadcrumbs(l.Path, l.Website)}
+		Breadcrumbs: assets.Breadcrumbs(l.Path, l.Website), PinsOnly: p.PinsOnly}
 	for _, name := range l.Below {
 		data.Above = append(data.Above, assets.Breadcrumb{Name: data.Heading, Path: data.At})
 		data.Heading = name
@@ -97,6 +97,7 @@ type listingData struct {
 	At                 string              // the client's path, with a trailing slash
 	Heading, Summary   string
 	Last               string // name of the last entry
+	PinsOnly           bool   // an entry's own CID would get 403
 }
 
 // Link returns the address of an entry. Tools that copy a site recognize a directory by its

@@ -28,6 +28,7 @@ type Options struct {
 	Redirect string // path or URL to which / redirects; empty: it shows the landing page
 	Robots   string // file for /robots.txt; empty: it excludes crawlers from content
 
+	PinsOnly    bool   // strangers get only the paths below pins
 	PlainErrors bool   // no HTML for errors
 	Diagnostics string // URL of a page that looks for the peers of ?cid=CID; empty: none
 
@@ -63,6 +64,7 @@ func New(o Options) (*Pages, error) {
 	for _, name := range []string{"top", "more", "listing.html", "folder.html", "preview.html"} {
 		fmt.Fprint(sum, p.policy, p.templates.Lookup(name).Tree.Root)
 	}
+	fmt.Fprint(sum, o.PinsOnly)
 	p.designSum = string(sum.Sum(nil))
 	p.builtin, err = p.builtinPages()
 	if err != nil {

@@ -79,6 +79,15 @@ func TestGatewayForPins(t *testing.T) {
 	expectAtGateways(t, "/ipfs/"+object, http.StatusForbidden, first)
 	expectAtGateways(t, "/ipfs/"+object+key, http.StatusOK, first)
 	expectAtGateways(t, link, http.StatusOK, first)
+	c.must(first.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on": true}`), ""))
+	tenant, download := first.As(mustToken(t, first, `"read"`)), "/ui/pins/"+object+"/download"
+	if got, err := tenant.Do(http.MethodGet, first.API+download); string(got) != sharedName {
+		t.Errorf("a tenant's download in the console: got %q, %v", got, err)
+	}
+	if page, err := first.Do(http.MethodGet, first.API+"/ui/pins/"+v1.String()); err != nil ||
+		!strings.Contains(string(page), "/ui/pins/"+v1.String()+"/download") {
+		t.Errorf("the page of a pin has no download: %v", err)
+	}
 
 	alone := c.Peers[2]
 	others := c.Others(alone)
@@ -178,6 +187,13 @@ func TestVisitorsInABrowser(t *testing.T) {
 		if got := load(visit[0], visit[1]); got != visit[2] {
 			t.Errorf("%q: the picture's width and the status of fetch are %s", visit, got)
 		}
+	}
+	folder, err := p.AddTree(map[string][]byte{"index.html": picture()})
+	c.must(nil, err)
+	c.must(p.RPC("pin/rm", folder))
+	b.Goto(app.URL+"/?picture="+cache.URL+"/ipfs/"+folder, 800, "light") // redirects to add a slash
+	if width := browser.Evaluate[int](b, "document.images[0].naturalWidth"); width != 300 {
+		t.Errorf("after a redirect, the picture is %d pixels wide", width)
 	}
 	for _, path := range []string{image, image + "?for=" + app.URL[len(app.URL)-5:]} {
 		if status, _, _, err := cache.Get(path); status != http.StatusForbidden || err != nil {
