@@ -23,8 +23,8 @@ var (
 	errNotPinned = errors.New("the root is no pin, and the request has no valid key")
 )
 
-// gate decides who gets what. It looks at the root that a request resolves to, and never at what
-// happens to be stored.
+// gate decides which visitors get which content. It looks at the root that a request resolves to,
+// and never at the stored blocks.
 type gate struct {
 	withoutKey string
 	heldOnly   bool // the operator expects no content of strangers

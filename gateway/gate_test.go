@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/kubo/config"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -111,7 +112,7 @@ func (g gated) walk(t *testing.T, withoutKey, root string, w way) {
 	}
 	address := strings.NewReplacer("CID", g.names.roots[root].String(), "NAME", root).Replace(w.address)
 	for _, c := range callers() {
-		got := g.get(t, w.method, withParameters(address, c.parameter),
+		got := g.get(t, w.method, pages.WithParameters(address, c.parameter),
 			slices.Concat(w.header, c.header)...)
 		if got.StatusCode == http.StatusTemporaryRedirect { // the key stays in the new address
 			host, _, _ := strings.Cut(address, "/")

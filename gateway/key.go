@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/gateway/headerhook"
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
@@ -33,7 +34,7 @@ func (h hostRules) takeKey(next http.Handler) http.Handler {
 		keys := moveKeys(r)
 		headerhook.Serve(next, w, r, func(header http.Header) {
 			if to := header.Get("Location"); keys != "" && to != "" && h.staysHere(r, to) {
-				header.Set("Location", withParameters(to, keys))
+				header.Set("Location", pages.WithParameters(to, keys))
 				markUnshared(header, "private, no-store") // a cache may ignore the query
 			}
 		})
@@ -73,19 +74,6 @@ func keyHeaderFor(parameter string) string {
 		}
 	}
 	return ""
-}
-
-// withParameters appends encoded parameters to the query of a URL.
-func withParameters(address, parameters string) string {
-	if parameters == "" {
-		return address
-	}
-	place, _, _ := strings.Cut(address, "#")
-	separator := "?"
-	if strings.Contains(place, "?") {
-		separator = "&"
-	}
-	return place + separator + parameters + address[len(place):]
 }
 
 // staysHere reports whether a redirect leads to the request's own host, or to a subdomain of the

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ipfs/kubo/config"
 
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -51,7 +52,7 @@ func TestVisitors(t *testing.T) {
 		if c.header != "" {
 			header = []string{c.header, c.value}
 		}
-		got := g.get(t, "GET", withParameters("pinned.test/f", c.query), header...)
+		got := g.get(t, "GET", pages.WithParameters("pinned.test/f", c.query), header...)
 		if (got.StatusCode == http.StatusOK) != c.admitted {
 			t.Errorf("%+v: got %s", c, got.Status)
 		}
@@ -87,7 +88,7 @@ func TestKeyStaysHere(t *testing.T) {
 			if want != "" && accept != "text/html" {
 				continue
 			}
-			got := g.get(t, "GET", withParameters(address, key), "Accept", accept)
+			got := g.get(t, "GET", pages.WithParameters(address, key), "Accept", accept)
 			if to := got.Header.Get("Location"); to != want ||
 				strings.Contains(to, key) && got.Header.Get("Cache-Control") != "private, no-store" {
 				t.Errorf("%s: got %q, %s; want %q", address, to, got.Header.Get("Cache-Control"), want)

@@ -15,7 +15,7 @@ const maxCachedRoots = 10_000
 
 // Pins has the cluster's pins, as far as this peer has applied them.
 type Pins interface {
-	// IsPin reports whether either version of a CID is a pin, other than that of a private object.
+	// IsPin reports whether either version of a CID is a pin. A private object's pin is none.
 	IsPin(ctx context.Context, c cid.Cid) (bool, error)
 	// Applied returns a number that changes after each change of the pins.
 	Applied() uint64

@@ -69,7 +69,7 @@ func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore
 	}
 }
 
-// restoreGatewayKey keeps the cluster's record of a gateway key, even that of a revoked one. If
+// restoreGatewayKey keeps the cluster's record of a gateway key, even if the key is revoked. If
 // closed is set, it adds no saved key either.
 func restoreGatewayKey(c *restore.Change, closed bool) {
 	if !c.Current.Exists && !closed {

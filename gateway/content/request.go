@@ -43,12 +43,13 @@ type contentRequest struct {
 	r          *http.Request
 	ctx        context.Context
 	origin     Origin
-	generation uint64             // of the cache, before anything was read
-	uncached   bool               // the response depends on more than its key, so the cache must not keep it
-	reserved   int64              // share of Handler.memory
-	hook       *headerhook.Writer // is w if the Admission changes the header, otherwise nil
+	generation uint64 // of the cache, before anything was read
+	uncached   bool   // the response depends on more than its key, so the cache must not keep it
+	reserved   int64  // share of Handler.memory
 	sent       outcome
 	timedOut   bool // a later block of the file has not arrived in time
+	// hook is w if the Admission changes the header, and otherwise nil.
+	hook *headerhook.Writer
 	// tags name everything that the response depends on. It is nil in ServeCached, whose responses
 	// bring their own.
 	tags *cachetag.Set
@@ -100,19 +101,11 @@ func (cr *contentRequest) address(subpath []string) string {
 
 // redirect redirects to an encoded address, with the request's query as it was written.
 func (cr *contentRequest) redirect(to string, status int) error {
-	if query := cr.r.URL.RawQuery; query != "" {
-		place, _, _ := strings.Cut(to, "#")
-		separator := "?"
-		if strings.Contains(place, "?") {
-			separator = "&"
-		}
-		to = place + separator + query + to[len(place):]
-	}
 	if cr.aliases != nil { // browsers would cache a 301 forever
 		cr.w.Header().Set("Cache-Control", cr.cacheControl)
 	}
 	cr.sent.status = status
-	http.Redirect(cr.w, cr.r, to, status)
+	http.Redirect(cr.w, cr.r, pages.WithParameters(to, cr.r.URL.RawQuery), status)
 	return nil
 }
 

@@ -94,7 +94,7 @@ func (cr *contentRequest) isInCluster() bool {
 	return err == nil && first.Close() == nil
 }
 
-// checkHash refuses a CID whose hash no IPFS node accepts, such as an inline block that is too long.
+// checkHash refuses a CID whose hash no IPFS node accepts, such as an overlong inline block.
 func checkHash(c cid.Cid) error {
 	if err := verifcid.ValidateCid(verifcid.DefaultAllowlist, c); err != nil {
 		return refuse(http.StatusBadRequest, "this gateway does not accept the hash of a CID: %w", err)

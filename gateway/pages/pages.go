@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/ipfs/boxo/gateway/assets"
 
@@ -122,3 +123,16 @@ func (b *yieldingBuffer) Write(p []byte) (int, error) {
 
 // Escape encodes a path for a URL, even with # or ? in a name.
 func Escape(path string) string { return (&url.URL{Path: path}).String() }
+
+// WithParameters appends encoded parameters to the query of a URL.
+func WithParameters(address, parameters string) string {
+	if parameters == "" {
+		return address
+	}
+	place, _, _ := strings.Cut(address, "#")
+	separator := "?"
+	if strings.Contains(place, "?") {
+		separator = "&"
+	}
+	return place + separator + parameters + address[len(place):]
+}

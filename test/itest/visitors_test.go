@@ -102,7 +102,7 @@ func TestGatewayForPins(t *testing.T) {
 	c.RestartReady(others...)
 }
 
-// storeObjects returns the CIDs of an object on IPFS and of a private one, and a link to the latter.
+// storeObjects returns the CIDs of an object on IPFS and of a private one, and its share link.
 func storeObjects(t *testing.T, c *Cluster) (public, private, link string) {
 	first := c.Peers[0]
 	for _, kind := range []string{api.OnIPFS, api.Private} {
@@ -160,8 +160,8 @@ func followConsoleLinks(t *testing.T, p *Peer, name api.Name) {
 	}
 }
 
-// Behind a cache, the pages of a listed origin get any content, and strangers get none of it. A page
-// that is not pinned runs no script.
+// Behind a cache, the pages of a listed origin get any content, and strangers get none of it. A
+// page that is not pinned runs no script.
 func TestVisitorsInABrowser(t *testing.T) {
 	b := browser.Open(t)
 	cache, _ := NewCDN(t)

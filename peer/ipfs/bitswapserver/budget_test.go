@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/internal/traffic"
 )
 
-// Two hundred clients want more than the rate allows. Whether they wait or keep giving up, the whole
-// rate goes into complete blocks, which leave evenly.
+// Two hundred clients want more than the rate allows. Whether they wait or keep giving up, the
+// whole rate goes into complete blocks, which leave evenly.
 func TestManyClientsAtALowRate(t *testing.T) {
 	const clients, rate, blockSize, seconds = 200, 1 << 20, 1 << 20, 120
 	for _, patience := range []time.Duration{5 * time.Second, 30 * time.Second, time.Hour} {

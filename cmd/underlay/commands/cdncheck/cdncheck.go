@@ -69,7 +69,7 @@ type checker struct {
 	missing string
 	// newGuarded returns a new path that needs a key, unless the host serves it to everybody.
 	newGuarded func() string
-	// usual is how all checks send the key, except that of keys.
+	// usual is where the checks send the key. Only the check "keys" tries the other places.
 	usual keyPlace
 }
 
