@@ -20,8 +20,9 @@ const (
 	// maxClientWait bounds a request's wait in its client's queue. A browser sends up to 256 requests
 	// at once, which take 13 s at a rate of 20.
 	maxClientWait = 15 * time.Second
-	// maxWaitingRequests bounds the queues of all clients together.
-	maxWaitingRequests = 1024
+	// maxWaitingRequests bounds the queues of all clients together. It has room for the galleries of
+	// 15 browsers at once.
+	maxWaitingRequests = 4096
 )
 
 // clientTable counts requests by client. Requests beyond a client's limits wait in its queue.

@@ -80,12 +80,12 @@ func TestGalleryLoadsCompletely(t *testing.T) {
 
 // The requests of a flood that cannot wait are refused at once, and the others keep the rate.
 func TestFloodIsRefused(t *testing.T) {
-	const requests = 2000
+	const requests = 3000
 	for name, row := range map[string]struct {
 		bounds
 		waiting int64
 	}{
-		"half of the places":  {bounds{ClientRate: 100, ClientBurst: 1}, maxWaitingRequests / 2},
+		"half of the places":  {bounds{ClientRate: 200, ClientBurst: 1}, maxWaitingRequests / 2},
 		"few connections":     {bounds{ClientRate: 100, ClientBurst: 1, MaxConnections: 40}, 10},
 		"the wait is limited": {bounds{ClientRate: 2, ClientBurst: 1}, 29},
 	} {
