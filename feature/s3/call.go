@@ -47,7 +47,8 @@ type call struct {
 
 	retentions map[versionID]buckets.Lock // the retentions that versitygw has read
 
-	knowsFormKey bool // versitygw has passed a form on, after checking it without its key
+	knowsFormKey    bool // versitygw has passed a form on, after checking it without its key
+	hasMeteredPlace bool // the call counts in Handler.meteredReads
 }
 
 type callKey struct{}
@@ -140,7 +141,7 @@ func (c *call) isSimpleWrite() bool {
 // withBucket runs an operation on a bucket, and translates its error.
 func withBucket[T any](ctx context.Context, name string,
 	f func(*call, *buckets.Bucket) (T, error)) (out T, err error) {
-	if err := callOf(ctx).checkAllowance(); err != nil {
+	if err := callOf(ctx).admitMetered(); err != nil {
 		return out, err
 	}
 	return withBucketDespiteAllowance(ctx, name, f)

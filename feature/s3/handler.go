@@ -14,6 +14,7 @@ import (
 	"github.com/gofiber/fiber/v3"
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/versity/versitygw/s3api/middlewares"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
@@ -57,6 +58,7 @@ type Handler struct {
 	buildMu       sync.Mutex                 // held while a router is built
 	signingKeys   *lru.Cache[signingScope, []byte]
 	limiter       fiber.Handler
+	meteredReads  *semaphore.Weighted
 	noRoot        middlewares.RootUserConfig // credentials that nobody knows
 }
 
@@ -64,8 +66,9 @@ type Handler struct {
 func NewHandler(o HandlerOptions) (h *Handler, err error) {
 	o.Domain = strings.ToLower(o.Domain) // versitygw compares it with a host in lower case
 	h = &Handler{o: o, defaultRegion: cmp.Or(o.Region, DefaultRegion),
-		limiter: middlewares.RateLimiter(maxRequests, nil, nil),
-		noRoot:  middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}}
+		limiter:      middlewares.RateLimiter(maxRequests, nil, nil),
+		meteredReads: semaphore.NewWeighted(maxMeteredReads),
+		noRoot:       middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}}
 	h.routers, _ = lru.New[string, router](maxRegions) // fails only if the size is 0
 	h.signingKeys, _ = lru.New[signingScope, []byte](maxSigningKeys)
 	if h.router, err = h.newRouter(h.defaultRegion); err != nil {
@@ -108,6 +111,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		region: h.defaultRegion, body: body{from: r.Body, left: maxDocument}}
 	c.ctx = c.auditContext(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
 	defer c.releaseMemory()
+	defer c.releaseMeteredPlace()
 	err := c.convert()
 	if err == nil {
 		err = c.route()

@@ -7,7 +7,12 @@ import (
 
 	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/internal/traffic"
+	"github.com/underlay/underlay/proxy/fault"
 )
+
+// maxMeteredReads bounds the running anonymous reads under a limit on traffic. Each holds about
+// 0.6 MB for as long as the rate delays it.
+const maxMeteredReads = 512
 
 // isMetered reports whether the peer's limits on traffic apply: versitygw has allowed the request
 // as an anonymous read. Signed requests are a private API, also with the signature in the URL.
@@ -16,15 +21,30 @@ func (c *call) isMetered() bool {
 		c.fast.UserValue(string(utils.ContextKeyPublicBucket)) != nil
 }
 
-// checkAllowance refuses an anonymous read if the allowance is spent. S3's own status for SlowDown
-// is 503, which load balancers take for a broken peer.
-func (c *call) checkAllowance() error {
-	if !c.isMetered() || c.o.Traffic.Admits(traffic.WithoutKey) {
+// admitMetered refuses an anonymous read if the allowance is spent, or if too many are running.
+// S3's own status for SlowDown is 503, which load balancers take for a broken peer.
+func (c *call) admitMetered() error {
+	if !c.isMetered() {
 		return nil
 	}
-	c.o.Traffic.SetRetryHeader(c.header, traffic.WithoutKey)
-	return refusal(http.StatusTooManyRequests, "SlowDown",
-		"This server has spent its allowance of traffic for anonymous requests. Try again later.")
+	if !c.o.Traffic.Admits(traffic.WithoutKey) {
+		c.o.Traffic.SetRetryHeader(c.header, traffic.WithoutKey)
+		return refusal(http.StatusTooManyRequests, "SlowDown",
+			"This server has spent its allowance of traffic for anonymous requests. Try again later.")
+	}
+	if c.hasMeteredPlace = c.hasMeteredPlace || c.meteredReads.TryAcquire(1); !c.hasMeteredPlace {
+		c.header.Set("Retry-After", fault.RetryAfter)
+		c.header.Set("Cache-Control", "no-store")
+		return refusal(http.StatusTooManyRequests, "SlowDown",
+			"This server is sending too many objects to anonymous clients. Try again later.")
+	}
+	return nil
+}
+
+func (c *call) releaseMeteredPlace() {
+	if c.hasMeteredPlace {
+		c.meteredReads.Release(1)
+	}
 }
 
 // meteredResponse returns the response of an anonymous read, or nil if the request has no limit.

@@ -44,7 +44,13 @@ func TestOnlyAnonymousReadsAreMetered(t *testing.T) {
 	readSigned()
 
 	stranger := ann.anonymous()
+	s.handler.meteredReads.TryAcquire(maxMeteredReads)
+	stranger.do("GET /file").fails(429, "SlowDown")
+	readSigned()
+	s.handler.meteredReads.Release(1)
 	stranger.do("GET /file").shows(200, content)
+	testkit.Must(t, s.handler.meteredReads.Acquire(t.Context(), 1)) // the read has freed its place
+	s.handler.meteredReads.Release(maxMeteredReads)
 	res, err := http.DefaultTransport.RoundTrip(stranger.request("GET /file", ""))
 	testkit.Must(t, err)
 	defer res.Body.Close()
