@@ -66,7 +66,7 @@ func (f *Flow) Take(ctx context.Context, n int) error {
 		if l == nil {
 			return nil
 		}
-		piece := min(n, l.piece)
+		piece := min(n, f.meter.pieceUnder(l))
 		if l.Rate > 0 {
 			isLong := f.size+int64(n) > shortFlow
 			if err := f.meter.pacer.wait(ctx, f.Client, isLong, piece); err != nil {

@@ -33,6 +33,9 @@ const (
 	piecesPerSecond = 50
 	minPiece        = 512
 	maxPiece        = 128 << 10
+	// Pieces shrink with each crowd of waiting transfers, down to 1/maxPiecesPerSecond of a second.
+	crowd              = 16
+	maxPiecesPerSecond = 2000
 	// checkInterval is how often the meter looks whether its file or its tables are out of date.
 	checkInterval = time.Minute
 )
@@ -147,9 +150,19 @@ func (m *Meter) RetryAfter(c Class) time.Duration {
 // Piece returns how many bytes a sender should take and send at once, so that they leave evenly.
 func (m *Meter) Piece() int {
 	if l := m.active(); l != nil {
-		return l.piece
+		return m.pieceUnder(l)
 	}
 	return maxPiece
+}
+
+// pieceUnder returns the size of a piece. It shrinks while many transfers wait, because a load
+// balancer ends a response that has been silent for a minute.
+func (m *Meter) pieceUnder(l *activeLimits) int {
+	crowds := int(m.pacer.waiting.Load() / crowd)
+	if crowds == 0 {
+		return l.piece
+	}
+	return min(l.piece, max(l.piece/(1+crowds), minPiece, int(l.Rate/maxPiecesPerSecond)))
 }
 
 // Level is the state of a meter.

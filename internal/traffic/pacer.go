@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +14,8 @@ const burst = 200 * time.Millisecond
 // pacer hands out the rate piece by piece. Short and long transfers each get half of it while both
 // wait. Within each half the clients take turns, and so do the transfers of one client.
 type pacer struct {
+	waiting atomic.Int64 // pieces
+
 	mu          sync.Mutex
 	rate        float64   // bytes a second; 0: no limit
 	next        time.Time // when the next piece may leave
@@ -64,6 +67,8 @@ func (p *pacer) wait(ctx context.Context, c Client, isLong bool, size int) error
 	w := l.add(c, size)
 	p.grant()
 	p.mu.Unlock()
+	p.waiting.Add(1)
+	defer p.waiting.Add(-1)
 	select {
 	case <-w.granted:
 		return nil

@@ -23,8 +23,10 @@ func download(t *testing.T, m *Meter, c Client, size int64, sent *atomic.Int64) 
 	t.Cleanup(running.Wait)
 	running.Go(func() {
 		f := m.Begin(Recipient{Client: c})
-		for f.Expect(size); f.Take(t.Context(), m.Piece()) == nil && t.Context().Err() == nil; {
-			sent.Add(int64(m.Piece()))
+		for f.Expect(size); t.Context().Err() == nil; {
+			if piece := m.Piece(); f.Take(t.Context(), piece) == nil {
+				sent.Add(int64(piece))
+			}
 		}
 	})
 }
@@ -40,6 +42,8 @@ func TestClientsShareTheRateEqually(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		wantAbout(t, "all", modest.Load()+greedy.Load(), 20*rate, 20.3*rate)
+		modest.Store(0) // the first pieces were larger, before the crowd had formed
+		time.Sleep(20 * time.Second)
 		wantAbout(t, "one transfer beside fifty", modest.Load(), 9.9*rate, 10.3*rate)
 	})
 }
@@ -73,6 +77,25 @@ func TestPageLoadsBesideDownloads(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Beside thirty downloads, no picture of a gallery is silent for as long as a balancer waits.
+func TestNoTransferIsSilentForLong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := open(t, newOptions(t, Limits{Rate: rate}))
+		var sent [130]atomic.Int64
+		for i := range sent {
+			download(t, m, clientNumber(min(i, 30)), 1e9, &sent[i])
+		}
+		for range 3 {
+			time.Sleep(30 * time.Second)
+			for i := range sent {
+				if sent[i].Swap(0) == 0 {
+					t.Fatalf("transfer %d got nothing for half a minute", i)
+				}
+			}
+		}
+	})
 }
 
 func TestWaitEnds(t *testing.T) {

@@ -62,6 +62,7 @@ func (r *Response) Write(b []byte) (n int, err error) {
 	if r.Request.Method == http.MethodHead { // the server drops the body
 		return r.ResponseWriter.Write(b)
 	}
+	r.buffered = r.buffered || r.owed > 0 // the header need not wait for the body's turn
 	for r.err == nil {
 		piece := b[n:min(len(b), n+r.meter.Piece())]
 		if r.err = r.take(len(piece)); r.err != nil {
