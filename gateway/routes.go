@@ -85,7 +85,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		identifyClient(o),       // client, host and scheme are right behind any proxy
 		withCanonicalHost,       // each host has one canonical name
 		g.ready.serveHealth,     // health checks work however busy the gateway is
-		own.Errors,              // errors have the client's format, and are not cached
+		errorPages(o, own),      // errors have the client's format, and are not cached
 		g.ready.requireDenials,  // a peer that may not know the denials serves nothing
 		limit.Clients,           // each client has limits
 		catchUp(o.Sites),        // acknowledged names and denials are in force

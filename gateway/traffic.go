@@ -9,6 +9,12 @@ import (
 	"github.com/underlay/underlay/internal/traffic"
 )
 
+// errorPages explains errors. With a limit on traffic it gets only the errors that meterTraffic has
+// not counted. Nothing bounds their number, so it keeps them short.
+func errorPages(o Options, own *pages.Pages) step {
+	return func(next http.Handler) http.Handler { return own.ShortErrors(o.Traffic.Active, next) }
+}
+
 // meterTraffic paces and counts responses, and refuses requests when the allowance is spent.
 func meterTraffic(o Options, own *pages.Pages, hosts hostRules, limit *limits.Options) step {
 	meter, senders := o.Traffic, newVisitors(o)
@@ -43,7 +49,8 @@ func meterTraffic(o Options, own *pages.Pages, hosts hostRules, limit *limits.Op
 func isInlineProbe(r *http.Request) bool {
 	const rawIdentity, longest = "/ipfs/bafkqa", 80
 	rest, ok := strings.CutPrefix(r.URL.Path, rawIdentity)
-	return ok && len(r.RequestURI) <= longest && r.URL.RawQuery == "" && !strings.Contains(rest, "/")
+	return ok && len(r.RequestURI) <= longest && r.URL.RawQuery == "" &&
+		!strings.Contains(rest, "/") && r.Header["Range"] == nil
 }
 
 // rootName returns the requested CID, name or host for the table of the largest roots.

@@ -16,6 +16,8 @@ import (
 
 	"github.com/ipfs/boxo/files"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/test/testkit"
@@ -74,6 +76,22 @@ func TestTrafficCountsWhatIsSent(t *testing.T) {
 	want := root.RootCid().String() + " 127.0.0.1 share links " + routingPath
 	if got := strings.Join(roots, " "); len(got) != len(want) || roots[0] != root.RootCid().String() {
 		t.Errorf("roots: %s, want %s", got, want)
+	}
+}
+
+// No large response escapes the count.
+func TestUncountedResponsesAreSmall(t *testing.T) {
+	m := openMeter(t, traffic.Limits{Monthly: 1e12})
+	g := start(t, Options{Node: newNode(t, false, nil), Traffic: m})
+	probe := inlineCID(t, cid.Raw, make([]byte, 20)).String()
+	for _, request := range []string{"GET " + strings.Repeat("/a", 300) + " HTTP/1.1",
+		"GET /ipfs/bafkqa1 HTTP/1.1", "GET /ipfs/" + probe + " HTTP/1.1",
+		"GET /ipfs/" + probe + " HTTP/1.1\r\nRange: bytes=0-0,2-2,4-4,6-6,8-8,10-10,12-12,14-14"} {
+		before := m.Level().Sent
+		sent, err := onWire(t, g, request+"\r\nAccept: text/html")
+		if uncounted := len(sent) - int(m.Level().Sent-before); uncounted > 1500 || err != nil {
+			t.Errorf("%.40q: %d bytes were not counted: %v", request, uncounted, err)
+		}
 	}
 }
 

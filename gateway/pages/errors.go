@@ -20,11 +20,18 @@ const maxMessage = 4 << 10
 // Other responses pass unchanged, such as a website's own page for a 404. No cache may store an
 // error. Errors and redirects get cache tags, for a cache that stores them anyway.
 func (p *Pages) Errors(next http.Handler) http.Handler {
+	return p.ShortErrors(func() bool { return false }, next)
+}
+
+// ShortErrors is [Pages.Errors], but sends no HTML while short returns true. A page is ten times as
+// large as the other forms.
+func (p *Pages) ShortErrors(short func() bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		held := &errorInterceptor{ResponseWriter: w, r: r}
 		next.ServeHTTP(held, r)
 		if held.status != 0 {
 			Verbatim(w)
+			held.short = short()
 			p.writeError(w, r, held)
 		}
 	})
@@ -38,6 +45,7 @@ type errorInterceptor struct {
 	status  int // of an error, otherwise 0
 	message strings.Builder
 	cause   *Cause
+	short   bool // no HTML
 }
 
 // Explain attaches a cause to the error that a handler behind [Pages.Errors] is about to write.
@@ -165,7 +173,7 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *errorIn
 	if shown.RequestID != "" {
 		h.Set("X-Request-Id", shown.RequestID)
 	}
-	body := p.encode(r, h, shown)
+	body := p.encode(r, h, shown, held.short || p.PlainErrors)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client is gone if this fails
 }
@@ -183,9 +191,9 @@ func retryAfter(status int) string {
 
 // encode returns an error in the form that the request accepts, and sets its type. Only browsers
 // ask for HTML.
-func (p *Pages) encode(r *http.Request, h http.Header, shown problem) []byte {
+func (p *Pages) encode(r *http.Request, h http.Header, shown problem, noHTML bool) []byte {
 	switch accept := strings.Join(r.Header.Values("Accept"), ","); {
-	case strings.Contains(accept, "text/html") && !p.PlainErrors:
+	case strings.Contains(accept, "text/html") && !noHTML:
 		page, err := p.render(r.Context(), "error.html", struct {
 			Style template.CSS
 			problem
