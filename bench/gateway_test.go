@@ -57,19 +57,30 @@ func gatewayCells() (cells []gatewayCell) {
 }
 
 // BenchmarkGateway compares the gateway with a bare net/http server that has the files in memory,
-// with nginx, and with a plain kubo. It then compares the defaults with a gateway that serves only
-// pins, and counts its traffic. All caches are warm.
+// with nginx, and with a plain kubo. All caches are warm.
 func BenchmarkGateway(b *testing.B) {
 	for range b.N {
-		files := map[string][]byte{"4KiB": testkit.RandomBytes(4 << 10),
-			"1MiB":   testkit.RandomBytes(1 << 20),
-			"100MiB": testkit.RandomBytes(100 << 20)}
-		servers := startWebServers(b, files)
-		compareServers(b, "Gateways", servers, gatewayCells())
-		compareServers(b, "Only pins, with an allowance",
-			[]webServer{servers[len(servers)-1], startLimitedGateway(b, files)}, gatewayCells())
+		compareServers(b, "Gateways", startWebServers(b, gatewayFiles()), gatewayCells())
 	}
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure
+}
+
+// BenchmarkGatewayLimits compares the defaults with a gateway that serves only pins, and has an
+// allowance that no measurement spends.
+func BenchmarkGatewayLimits(b *testing.B) {
+	const limits = "gateway: {without_key: pins}\ntraffic: {monthly: 1000TB}\n"
+	for range b.N {
+		files := gatewayFiles()
+		compareServers(b, "Only pins, with an allowance", []webServer{
+			startGateway(b, "defaults", "{}", files), startGateway(b, "limited", limits, files),
+		}, gatewayCells())
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
+func gatewayFiles() map[string][]byte {
+	return map[string][]byte{"4KiB": testkit.RandomBytes(4 << 10),
+		"1MiB": testkit.RandomBytes(1 << 20), "100MiB": testkit.RandomBytes(100 << 20)}
 }
 
 // gatewayFigures are the figures of a measurement.
@@ -108,31 +119,26 @@ func startWebServers(b *testing.B, files map[string][]byte) []webServer {
 		}
 	}
 	plainKubo := startPlainKubo(b)
-	cluster := itest.Start(b, "--peers", "1")
-	peer := cluster.Peers[0]
-	ours := &side{name: "underlay", client: newClient(), hosts: []*host{{rpc: peer.API}}}
 	servers := []webServer{
 		startBareServer(b, dir),
 		startNginx(b, dir, false),
 		{name: "kubo", address: hostPort(b, plainKubo.gateway),
 			pids: func() []int { return plainKubo.hosts[0].pids }},
-		gatewayOf(b, "underlay", peer),
 	}
-	for i, paths := range []map[string]string{plain, plain, plainKubo.addAll(b, files),
-		ours.addAll(b, files)} {
+	for i, paths := range []map[string]string{plain, plain, plainKubo.addAll(b, files)} {
 		servers[i].setFiles(paths, files)
 	}
-	return servers
+	return append(servers, startGateway(b, "underlay", "{}", files))
 }
 
-// startLimitedGateway starts a gateway for pins, with an allowance that no measurement spends.
-func startLimitedGateway(b *testing.B, files map[string][]byte) webServer {
+// startGateway starts one peer with settings in YAML, and adds the files.
+func startGateway(b *testing.B, name, settings string, files map[string][]byte) webServer {
 	b.Helper()
-	settings := filepath.Join(b.TempDir(), "settings.yaml")
-	testkit.WriteFile(b, settings, "gateway: {without_key: pins}\ntraffic: {monthly: 1000TB}\n")
-	peer := itest.Start(b, "--peers", "1", "--config", settings).Peers[0]
-	ours := &side{name: "limited", client: newClient(), hosts: []*host{{rpc: peer.API}}}
-	s := gatewayOf(b, ours.name, peer)
+	file := filepath.Join(b.TempDir(), "settings.yaml")
+	testkit.WriteFile(b, file, settings)
+	peer := itest.Start(b, "--peers", "1", "--config", file).Peers[0]
+	ours := &side{name: name, client: newClient(), hosts: []*host{{rpc: peer.API}}}
+	s := gatewayOf(b, name, peer)
 	s.setFiles(ours.addAll(b, files), files)
 	return s
 }
