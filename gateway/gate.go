@@ -134,9 +134,9 @@ func (g *gate) requireKey(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, err := g.admit(r, content.Root{}); err != nil {
-			pages.Explain(w, pages.NeedsKey(err))
-			http.Error(w, err.Error(), http.StatusForbidden)
+		if g.visitors.identify(r).isStranger() {
+			pages.Explain(w, pages.NeedsKey(errNoKey))
+			http.Error(w, errNoKey.Error(), http.StatusForbidden)
 			return
 		}
 		headerhook.Serve(next, w, r, markOwnOnly)

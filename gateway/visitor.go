@@ -24,7 +24,7 @@ type visitor struct {
 	origin bool   // the request claims to come from a page of Access.Origins
 }
 
-// isStranger reports whether a visitor gets only what Access.WithoutKey allows.
+// isStranger reports whether Access.WithoutKey applies to a visitor.
 func (v visitor) isStranger() bool { return v == visitor{} }
 
 // visitors identifies the senders of requests.

@@ -31,7 +31,7 @@ func (c Client) String() string {
 	return "unknown"
 }
 
-// Recipient describes who gets a transfer, and of what.
+// Recipient describes the client and the content of a transfer.
 type Recipient struct {
 	Class  Class
 	Key    string // the name of the key; empty: none

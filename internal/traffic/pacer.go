@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// burst is how much unused time the pacer makes up for, such as that of a late timer.
+// burst is the longest unused time that the pacer makes up for, as after a late timer.
 const burst = 200 * time.Millisecond
 
 // pacer hands out the rate piece by piece. Short and long transfers each get half of it while both

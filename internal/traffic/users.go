@@ -21,7 +21,7 @@ const (
 	shards = 4
 )
 
-// Usage lists who got the recent traffic, the largest first. The bytes of an entry are a lower
+// Usage lists the users of recent traffic, the largest first. The bytes of an entry are a lower
 // bound if a table has overflowed.
 type Usage struct {
 	Since time.Time

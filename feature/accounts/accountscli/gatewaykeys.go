@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -39,8 +40,8 @@ func gatewayKeyCreateCommand(g *cli.Globals) *cobra.Command {
 		if err := s.Result(made, made.Key, made.Key); err != nil {
 			return err
 		}
-		s.Note("this key is not shown again; send it in the header X-Gateway-Key, or add " +
-			"?gatewayKey=KEY to a URL")
+		s.Note("this key is not shown again; send it in the header %s, or add ?%s=KEY to a URL",
+			gatewayconf.KeyHeader, gatewayconf.KeyParameter)
 		return nil
 	})
 }
