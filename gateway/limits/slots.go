@@ -142,7 +142,8 @@ func (s *slots) victim(share int) *slot {
 }
 
 // longestStalled returns the longest-stalled slot among the slots with the greatest weight. Its
-// last progress must be no later than before. Slots with weight 0 do not count.
+// last progress must be no later than before, unless it waits for the rate. Slots with weight 0 do
+// not count.
 func (s *slots) longestStalled(before time.Time, weigh func(*slot) int) (found *slot) {
 	oldest := before.UnixNano()
 	heaviest := 0
@@ -150,8 +151,8 @@ func (s *slots) longestStalled(before time.Time, weigh func(*slot) int) (found *
 		one := e.Value.(*slot)
 		at := one.progress.Load()
 		weight := weigh(one)
-		if at <= before.UnixNano() && weight > 0 && (weight > heaviest || weight == heaviest &&
-			at < oldest) {
+		isIdle := at <= before.UnixNano() || one.metered.Load()
+		if isIdle && weight > 0 && (weight > heaviest || weight == heaviest && at < oldest) {
 			found = one
 			oldest = at
 			heaviest = weight
