@@ -104,11 +104,14 @@ type API struct {
 	Hosts            []string
 	StallTimeout     time.Duration
 	UploadMiB        int
-	// With TLSCert and TLSKey the listeners accept only HTTPS.
-	TLSCert     string
-	TLSKey      string
-	TLSClientCA string
+	TLSAutomatic     bool
+	TLSCert          string
+	TLSKey           string
+	TLSClientCA      string
 }
+
+// HasTLS reports whether the private listeners accept only HTTPS.
+func (a API) HasTLS() bool { return a.TLSAutomatic || a.TLSCert != "" }
 
 // Access configures the visibility of pins and keys in the private APIs.
 type Access struct {

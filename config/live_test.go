@@ -36,6 +36,9 @@ func TestReload(t *testing.T) {
 		"no TLS no more": {func(c *Config) {
 			c.API.TLSCert, c.API.TLSKey = "", ""
 		}, nil, []string{"api.tls_cert", "api.tls_key"}},
+		"automatic TLS instead": {func(c *Config) {
+			c.API.TLSAutomatic, c.API.TLSCert, c.API.TLSKey, c.API.TLSClientCA = true, "", "", "ca"
+		}, nil, []string{"api.tls_automatic", "api.tls_cert", "api.tls_key", "api.tls_client_ca"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			next := running

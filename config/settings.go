@@ -73,8 +73,8 @@ func (s Setting) value() reflect.Value { return reflect.ValueOf(s.field).Elem() 
 func (c Config) Reload(next Config) (now Config, changed, waiting []string) {
 	now = c
 	now.sources = next.sources
-	// A running listener cannot turn TLS on or off.
-	togglesTLS := (c.API.TLSCert == "") != (next.API.TLSCert == "")
+	// A running listener cannot turn TLS on or off, or change the source of its certificates.
+	togglesTLS := c.API.HasTLS() != next.API.HasTLS() || c.API.TLSAutomatic != next.API.TLSAutomatic
 	wanted := next.table()
 	for i, s := range now.table() {
 		switch value := wanted[i].value(); {

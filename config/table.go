@@ -192,8 +192,11 @@ func (c *Config) apiRows() []Setting {
 				"replaces the minute for which other requests may stall. See docs/reference/limits.md."),
 		fixed(&c.API.UploadMiB, "api.upload_mib", "0", atLeast(0),
 			"Memory for all uploads, including those to S3, in MiB; 0: a third of the peer's limit."),
+		fixed(&c.API.TLSAutomatic, "api.tls_automatic", "false", nil,
+			"Serve the private APIs over HTTPS, with the gateway's automatic certificate for its own "+
+				"hosts and a self-signed one for other names. See docs/reference/access.md."),
 		live(&c.API.TLSCert, "api.tls_cert", "", nil,
-			"Certificate of the private APIs, a PEM file that is reloaded when it changes; empty: no TLS."),
+			"Your own certificate for the private APIs, a PEM file that is reloaded when it changes."),
 		live(&c.API.TLSKey, "api.tls_key", "", nil, "Key of that certificate, a PEM file."),
 		live(&c.API.TLSClientCA, "api.tls_client_ca", "", nil,
 			"Authorities of client certificates, a PEM file; every client then needs a certificate."),

@@ -225,7 +225,12 @@ func TestAccess(t *testing.T) {
 		{"certificate without key", API{TLSCert: "c"}, []string{"api.tls_key: and " +
 			"api.tls_cert must be set together"}},
 		{"authority without certificate", API{TLSClientCA: "a"}, []string{"api.tls_client_ca: needs " +
-			"api.tls_cert and api.tls_key"}},
+			"api.tls_cert and api.tls_key, or api.tls_automatic"}},
+		{"automatic TLS without an authority", API{TLSAutomatic: true, TLSClientCA: "a"},
+			[]string{"api.tls_automatic: needs gateway.tls_listen and gateway.acme_directory"}},
+		{"two sources of certificates", API{TLSAutomatic: true, TLSCert: "c", TLSKey: "k"},
+			[]string{"api.tls_automatic: cannot be set together with api.tls_cert",
+				"api.tls_automatic: needs gateway.tls_listen and gateway.acme_directory"}},
 		{"TLS", API{TLSCert: "c", TLSKey: "k", TLSClientCA: "a"}, nil},
 	}
 	for _, tt := range tests {

@@ -19,7 +19,7 @@ func rulesFor(written []byte) config.Base {
 		"is replaced by the stack's parameter CertificateArn": {"gateway.tls_listen",
 			"gateway.acme_directory", "gateway.acme_email", "gateway.acme_roots_file"},
 		"is replaced by the stack's parameter ApiCertificateArn": {"api.tls_cert", "api.tls_key",
-			"api.tls_client_ca"},
+			"api.tls_client_ca", "api.tls_automatic"},
 		"comes from the stack's parameter AdminTokenParameter": {"api.admin_token",
 			"api.admin_token_file", "api.trust_network"},
 		"comes from the stack's parameter MetricsTokenParameter": {"api.metrics_token_file"},
