@@ -2,7 +2,8 @@
 name: underlay
 arch: ${ARCH}
 platform: linux
-version: ${VERSION}
+version: ${NUMBER}
+release: ${REVISION}
 section: net
 maintainer: The underlay authors <underlay@example.org>
 description: |
@@ -29,6 +30,7 @@ contents:
   - {src: bin/papers/underlay.zsh, dst: /usr/share/zsh/vendor-completions/_underlay, packager: deb}
   - {src: bin/papers/underlay.zsh, dst: /usr/share/zsh/site-functions/_underlay, packager: rpm}
   - {src: bin/papers/underlay.fish, dst: /usr/share/fish/vendor_completions.d/underlay.fish}
+  - {src: CHANGELOG.md, dst: /usr/share/doc/underlay/CHANGELOG.md}
   - {src: LICENSE-MIT, dst: /usr/share/doc/underlay/LICENSE-MIT}
   - {src: LICENSE-APACHE, dst: /usr/share/doc/underlay/LICENSE-APACHE}
 overrides:
