@@ -1,7 +1,9 @@
-// Package tlsfiles serves TLS with certificates from files, and reloads them when they change.
+// Package tlsfiles serves TLS with certificates from files, and reloads them when they change. It
+// also keeps a self-signed certificate.
 package tlsfiles
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -19,6 +21,8 @@ const checkEvery = time.Second
 // Files are the PEM files of a server.
 type Files struct {
 	Cert, Key string
+	// Choose returns the certificate for a client, in place of Cert and Key. It may be nil.
+	Choose func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 	// Authorities of client certificates; empty: clients need none.
 	ClientCA string
 }
@@ -102,7 +106,7 @@ func (r *Reloader) current() *content {
 		r.loaded.stamps = stamps
 		return r.loaded
 	}
-	r.logger.Info("reloaded the certificate", "file", next.files.Cert)
+	r.logger.Info("reloaded the certificate", "file", cmp.Or(next.files.Cert, next.files.ClientCA))
 	r.loaded = next
 	return next
 }
@@ -122,8 +126,8 @@ func (f Files) stamps() (stamps []stamp) {
 // readReplacement reads the successor of old. An expired certificate does not replace a valid one.
 func (f Files) readReplacement(old *content) (*content, error) {
 	next, err := f.read()
-	if err != nil {
-		return nil, err
+	if err != nil || f.Choose != nil {
+		return next, err
 	}
 	if now, end := time.Now(), next.expiry[0].End; now.After(end) && now.Before(old.expiry[0].End) {
 		return nil, fmt.Errorf("%s expired at %s; the certificate in use is still valid", f.Cert,
@@ -134,23 +138,24 @@ func (f Files) readReplacement(old *content) (*content, error) {
 
 func (f Files) read() (*content, error) {
 	c := &content{files: f, stamps: f.stamps(), checked: time.Now()}
-	cert, err := LoadPair(f.Cert, f.Key)
-	if err != nil {
-		return nil, err
-	}
-	c.expiry = []api.Certificate{{Use: api.CertAPI, Name: f.Cert, End: cert.Leaf.NotAfter}}
 	c.config = &tls.Config{
-		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"},
-		Certificates: []tls.Certificate{cert},
+		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: f.Choose,
+	}
+	if f.Choose == nil {
+		cert, err := LoadPair(f.Cert, f.Key)
+		if err != nil {
+			return nil, err
+		}
+		c.expiry = []api.Certificate{{Use: api.CertAPI, Name: f.Cert, End: cert.Leaf.NotAfter}}
+		c.config.Certificates = []tls.Certificate{cert}
 	}
 	if f.ClientCA != "" {
-		var last time.Time
-		c.config.ClientCAs, last, err = ReadAuthorities(f.ClientCA)
+		pool, last, err := ReadAuthorities(f.ClientCA)
 		if err != nil {
 			return nil, fmt.Errorf("read authorities of clients: %w", err)
 		}
 		c.expiry = append(c.expiry, api.Certificate{Use: api.CertClientCA, Name: f.ClientCA, End: last})
-		c.config.ClientAuth = tls.RequireAndVerifyClientCert
+		c.config.ClientCAs, c.config.ClientAuth = pool, tls.RequireAndVerifyClientCert
 	}
 	return c, nil
 }
