@@ -41,6 +41,9 @@ type Peer struct {
 	TokenFile string `json:"token_file,omitempty"`
 	// CertFile holds the API's certificate; empty: it serves plain HTTP.
 	CertFile string `json:"cert_file,omitempty"`
+	// SelfSigned is the API's self-signed certificate in PEM form, or empty. An Entry stores it in a
+	// file, which it names in CertFile.
+	SelfSigned string `json:"-"`
 	// ConfigFile is the peer's settings file; empty: none, or unknown.
 	ConfigFile string `json:"config_file,omitempty"`
 	// Gateway is the gateway's URL. Its host is unspecified if it listens on all addresses.
@@ -96,17 +99,21 @@ func Dirs(getenv func(string) (string, bool)) []string {
 
 // Entry is the file of a running peer.
 type Entry struct {
-	path string
-	lock *flock.Flock
+	path   string
+	lock   *flock.Flock
+	public string // the directory with the files for other users; empty: none
 
 	mu      sync.Mutex
 	written Peer
+	shared  bool // shareCertificate may have written files
 }
 
 var errTaken = errors.New("another process runs this peer")
 
 // Announce writes the file of a peer. Close removes it.
-func Announce(dir string, p Peer) (*Entry, error) {
+func Announce(dir string, p Peer) (*Entry, error) { return announceIn(dir, serviceDir, p) }
+
+func announceIn(dir, service string, p Peer) (*Entry, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make directory of running peers: %w", err)
 	}
@@ -119,6 +126,9 @@ func Announce(dir string, p Peer) (*Entry, error) {
 		return nil, fmt.Errorf("announce the peer in %s: %w", dir, cmp.Or(context.Cause(ctx), err))
 	}
 	e := &Entry{path: path, lock: lock}
+	if dir == service {
+		e.public = filepath.Dir(service)
+	}
 	if err := e.Update(p); err != nil {
 		return nil, errors.Join(fmt.Errorf("announce the peer in %s: %w", dir, err), e.Close())
 	}
@@ -132,8 +142,12 @@ func (e *Entry) Update(p Peer) error {
 	if p == e.written {
 		return nil
 	}
-	raw, _ := json.Marshal(p) // strings and numbers always encode
-	err := disk.WritePrivate(e.path, append(raw, '\n'))
+	stored, err := e.shareCertificate(p)
+	if err != nil {
+		return err
+	}
+	raw, _ := json.Marshal(stored) // strings and numbers always encode
+	err = disk.WritePrivate(e.path, append(raw, '\n'))
 	if err == nil {
 		e.written = p
 	}
@@ -153,11 +167,12 @@ func (e *Entry) Close() error {
 	if errors.Is(err, os.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, e.lock.Close())
+	return errors.Join(err, e.removeCertificate(), e.lock.Close())
 }
 
 // Find returns the running peers, ordered by name. It skips unreadable files and those of other
-// users, except that root trusts the system's service.
+// users, except that root trusts the system's service. Other users get that service if they have no
+// peer of their own, and it has a self-signed certificate.
 func Find(dirs []string) []Peer { return find(dirs, serviceDir) }
 
 func find(dirs []string, service string) []Peer {
@@ -179,6 +194,9 @@ func find(dirs []string, service string) []Peer {
 				found = append(found, p)
 			}
 		}
+	}
+	if len(found) == 0 && slices.Contains(dirs, service) {
+		return findPublic(service)
 	}
 	slices.SortStableFunc(found, func(a, b Peer) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.API, b.API))
