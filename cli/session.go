@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -123,6 +124,10 @@ Until then, these work:
   underlay health                     needs no credential, and succeeds once there is a leader
   the console                         can still be read with your password`
 
+// untrustedHelp is the advice for a certificate that fails its verification.
+const untrustedHelp = `Use a host name that the certificate covers, or trust its issuer with --tls-ca=FILE.
+With api.tls_automatic, use the gateway's host; "underlay certs ls" on a peer shows its certificate.`
+
 // explain rewrites common errors, so that they tell the user what to do.
 func (s *Session) explain(err error) error {
 	response, _ := errors.AsType[*client.Error](err)
@@ -145,6 +150,8 @@ func (s *Session) explain(err error) error {
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%w: %s has no TLS; begin its address with http:// (address from %s)",
 			client.ErrUnreachable, s.API.URL(), s.source)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("%w (address from %s)\n%s", err, s.source, untrustedHelp)
 	case isNotHTTP(err):
 		return fmt.Errorf("%w: %s does not speak HTTP%s (address from %s)", client.ErrUnreachable,
 			s.API.URL(), s.portHint(), s.source)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/proxy/access"
@@ -76,8 +77,11 @@ func (d *daemon) readSecrets() (err error) {
 	if err != nil {
 		return err
 	}
-	if d.conf.API.TLSCert != "" {
-		d.certs, err = certificates(d.conf.API).Open(d.logger)
+	if d.conf.API.TLSAutomatic {
+		d.automatic = &automaticTLS{hosts: domains.New(domains.Options{Settings: d.domainSettings()})}
+	}
+	if d.conf.API.HasTLS() {
+		d.certs, err = certificates(d.conf.API, d.automatic).Open(d.logger)
 		if err != nil {
 			return err
 		}
@@ -104,11 +108,15 @@ func (e environment) checkFiles(conf config.Config) (faults error) {
 		e.warn(err)
 	}
 	if conf.API.TLSCert != "" && conf.API.TLSKey != "" {
-		files, err := certificates(conf.API).Open(slog.New(slog.DiscardHandler))
+		files, err := certificates(conf.API, nil).Open(slog.New(slog.DiscardHandler))
 		check(err)
 		if err == nil && time.Now().After(files.Certificates()[0].End) {
 			e.warn(conf.API.TLSCert + " has expired; clients will refuse it")
 		}
+	}
+	if conf.API.TLSAutomatic && conf.API.TLSClientCA != "" {
+		_, _, err := tlsfiles.ReadAuthorities(conf.API.TLSClientCA)
+		check(err)
 	}
 	if !accessTerms(conf, tokens{}).Open && conf.API.AdminToken == "" && ownTokenFile(conf) == "" {
 		e.warn(fmt.Errorf("%w. Otherwise the peer starts only if its cluster already has credentials",
@@ -117,8 +125,13 @@ func (e environment) checkFiles(conf config.Config) (faults error) {
 	return faults
 }
 
-func certificates(conf config.API) tlsfiles.Files {
-	return tlsfiles.Files{Cert: conf.TLSCert, Key: conf.TLSKey, ClientCA: conf.TLSClientCA}
+// certificates returns the certificates of the private listeners. automatic may be nil.
+func certificates(conf config.API, automatic *automaticTLS) tlsfiles.Files {
+	files := tlsfiles.Files{Cert: conf.TLSCert, Key: conf.TLSKey, ClientCA: conf.TLSClientCA}
+	if automatic != nil {
+		files.Choose = automatic.certificate
+	}
+	return files
 }
 
 // oidcOptions returns the options for the sign-in with OpenID Connect. It reads the client secret,

@@ -21,7 +21,7 @@ import (
 // of the API and the gateway, but clients read them: without Addresses.Gateway, IPFS WebUI sends
 // previews to a public gateway. public is the machine's address at its NAT, or the zero value.
 func nodeSettings(c config.Config, public netip.Addr, node *kuboconfig.Config) error {
-	node.Addresses.API = kuboconfig.Strings{multiaddrOf(c.API.Listen, c.API.TLSCert != "")}
+	node.Addresses.API = kuboconfig.Strings{multiaddrOf(c.API.Listen, c.API.HasTLS())}
 	node.Addresses.Gateway = nil
 	// Clients use the first address, and a multiaddr cannot have a path.
 	if link, err := url.Parse(gatewayLinks(c.Gateway).URL); err == nil && link.Host != "" &&
@@ -113,7 +113,7 @@ func listenerURL(scheme, address string) string {
 
 // apiScheme returns the URL scheme of the private APIs, including "://".
 func apiScheme(conf config.Config) string {
-	if conf.API.TLSCert != "" {
+	if conf.API.HasTLS() {
 		return "https://"
 	}
 	return "http://"

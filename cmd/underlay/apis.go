@@ -95,6 +95,9 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 		return cli.UsageError{Err: errNoCredentials(d.conf)}
 	}
 	d.expiry = &expiryWatcher{files: d.certs, problems: d.sites.CertificateProblems, logger: d.logger}
+	if d.automatic != nil {
+		d.expiry.selfSigned = d.automatic.selfSigned
+	}
 	d.rest = rest.New(d.restOptions(ctx))
 	for _, route := range d.routes() {
 		if route.Forwarded {

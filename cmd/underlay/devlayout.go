@@ -86,7 +86,7 @@ func (c *devCluster) prepare() error {
 	if err != nil {
 		return err
 	}
-	c.drain, c.tls = conf.DrainDelay, conf.API.TLSCert != ""
+	c.drain, c.tls = conf.DrainDelay, conf.API.HasTLS()
 	settings, err := c.givenSettings()
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -19,11 +20,12 @@ const (
 )
 
 // expiryWatcher watches the certificates that the peer does not renew automatically, and the hosts
-// of the gateway without one.
+// of the gateway without one. It also renews the self-signed certificate.
 type expiryWatcher struct {
-	files    *tlsfiles.Reloader // nil: none
-	problems func(context.Context) (late []api.Certificate, missing []string, err error)
-	logger   *slog.Logger
+	selfSigned *tlsfiles.SelfSigned // nil: none
+	files      *tlsfiles.Reloader   // nil: none
+	problems   func(context.Context) (late []api.Certificate, missing []string, err error)
+	logger     *slog.Logger
 
 	mu      sync.Mutex
 	gateway []api.Certificate // cached, because reading decrypts every certificate
@@ -53,6 +55,13 @@ func (e *expiryWatcher) expiringSoon() []api.Certificate {
 		func(c api.Certificate) bool { return time.Until(c.End) > expiryWarning })
 }
 
+func (e *expiryWatcher) renewSelfSigned() error {
+	if e.selfSigned == nil {
+		return nil
+	}
+	return e.selfSigned.Maintain()
+}
+
 // Serve logs the certificates that expire soon, until ctx ends.
 func (e *expiryWatcher) Serve(ctx context.Context) error {
 	logged := make(map[api.Certificate]time.Time)
@@ -61,7 +70,7 @@ func (e *expiryWatcher) Serve(ctx context.Context) error {
 	loop.Begin()
 	for ok := true; ok; ok = loop.Sleep(ctx, expiryInterval, nil) {
 		late, missing, err := e.problems(ctx)
-		loop.Fail(err)
+		loop.Fail(errors.Join(err, e.renewSelfSigned()))
 		if err == nil { // the leader logs any error
 			e.mu.Lock()
 			e.gateway, e.missing = late, missing

@@ -43,8 +43,9 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 	return accounts.Options{
 		Settings: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
 		S3: accounts.S3{Region: cmp.Or(conf.S3.Region, s3.DefaultRegion), DefaultKind: conf.S3.Buckets,
-			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
-		State: d.state, Logger: d.log(logging.Access),
+			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), d.automatic.certifiedURL(conf.S3.Listen),
+				listenerURL(apiScheme(conf), conf.S3.Listen))},
+		ServesPages: d.automatic.servesPages, State: d.state, Logger: d.log(logging.Access),
 	}, nil
 }
 
@@ -154,6 +155,6 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Collect, Hours: hours.Collect,
 		Settings: d.settings.forConsole, Gateway: gateway, Backups: d.backups,
 		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
-		Version: version(), Logger: d.log(logging.API),
+		APIURL: d.automatic.certifiedURL(d.conf.API.Listen), Version: version(), Logger: d.log(logging.API),
 	}, nil
 }

@@ -164,7 +164,7 @@ func (d *daemon) prepareAccess(now config.Config) (use func(), err error) {
 		return nil, errNoCredentials(now)
 	}
 	if d.certs != nil {
-		useCerts, err = d.certs.Replace(certificates(now.API))
+		useCerts, err = d.certs.Replace(certificates(now.API, d.automatic))
 	}
 	return func() {
 		useCerts()

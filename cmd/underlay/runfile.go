@@ -20,28 +20,42 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// writeRunFile writes a run file, which lets the same user's command line find the peer. It returns
-// nil if it writes none; users then need --api.
-func (d *daemon) writeRunFile() *runfile.Entry {
+// writeRunFile writes or updates the run file, which lets the same user's command line find the
+// peer. Without one, users need --api.
+func (d *daemon) writeRunFile() {
 	if d.lookup == nil || len(runfile.Dirs(d.lookup)) == 0 {
-		return nil
+		return
 	}
-	entry, err := runfile.Announce(runfile.Dirs(d.lookup)[0], d.runFileContent())
+	err := d.updateRunFile()
+	if d.runFile == nil {
+		d.runFile, err = runfile.Announce(runfile.Dirs(d.lookup)[0], d.runFileContent())
+	}
 	if err != nil {
 		d.logger.Warn("commands need --api to find this peer", "error", err)
 	}
-	return entry
+}
+
+// closeRunFile removes the run file, if there is one, and adds any error to err.
+func (d *daemon) closeRunFile(err *error) {
+	if d.runFile != nil {
+		joinClose(err, "run file", d.runFile)
+		d.runFile = nil
+	}
 }
 
 func (d *daemon) runFileContent() runfile.Peer {
 	conf := *d.settings.current.Load()
-	return runfile.Peer{
+	p := runfile.Peer{
 		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: d.clusterID(),
 		API:      apiScheme(conf) + localAddr(d.listeners.api.Addr()),
 		CertFile: absolute(conf.API.TLSCert), TokenFile: absolute(ownTokenFile(conf)),
 		ConfigFile: absolute(conf.File()),
 		Gateway:    cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+d.listeners.gateway.Addr().String()),
 	}
+	if d.automatic != nil {
+		p.SelfSigned = d.automatic.selfSigned.PEM()
+	}
+	return p
 }
 
 func (d *daemon) updateRunFile() error {
@@ -71,10 +85,11 @@ func absolute(path string) string {
 }
 
 // clusterID returns an identifier that is the same for all members, and survives a change of the
-// secret. Without a secret in the settings, the peer is a cluster of its own.
+// secret. Without a secret in the settings, the peer is a cluster of its own. So it is until it is
+// open.
 func (d *daemon) clusterID() string {
 	of := []byte("data directory " + d.conf.DataDir)
-	if d.conf.Cluster.Secret != "" {
+	if d.conf.Cluster.Secret != "" && d.peer != nil {
 		of = append([]byte("underlay cluster of secret "), d.peer.API().Secrets.First()...)
 	}
 	sum := sha256.Sum256(of)

@@ -39,6 +39,7 @@ type daemon struct {
 	loopback  string        // see loopbackAdvice
 	tokens    tokens
 	certs     *tlsfiles.Reloader // nil: no TLS
+	automatic *automaticTLS      // nil without api.tls_automatic
 	listeners *listenerSet
 	state     *peerstate.Tracker
 	meter     *meter.Meter
@@ -82,11 +83,12 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return err
 	}
 	defer joinClose(&err, "listeners", d.listeners)
-	if err := recordGatewayDefault(d.conf, d.logger); err != nil {
+	if err := d.prepareDataDir(); err != nil {
 		return err
 	}
-	if err := d.tokens.createAdmin(d.conf); err != nil {
-		return err
+	if d.automatic != nil { // commands need the certificate even to learn that the peer is starting
+		d.writeRunFile()
+		defer d.closeRunFile(&err)
 	}
 	warnOfOpenSecrets(d.conf, d.logger)
 	if d.loopback = loopbackAdvice(ctx, d.conf.Cluster); d.loopback != "" {
@@ -115,16 +117,25 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	}
 	d.watchMetrics(ctx)
 	defer joinClose(&err, "metrics", d.meter)
-	d.runFile = d.writeRunFile()
-	if d.runFile != nil {
-		defer joinClose(&err, "run file", d.runFile)
-	}
+	d.writeRunFile()
+	defer d.closeRunFile(&err)
 	background := d.tasks(ending)
 	clients := append(d.installHandlers(servers), gatewayServes)
 	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
 		"data", d.conf.DataDir, "gateway", d.conf.Gateway.Listen, "api", d.conf.API.Listen,
 		"rest", d.conf.API.RESTListen, "psa", d.conf.PSA.Listen, "s3", d.conf.S3.Listen)
 	return serveInStages(ctx, background, clients)
+}
+
+// prepareDataDir writes the files that must exist before the listeners serve.
+func (d *daemon) prepareDataDir() error {
+	if err := recordGatewayDefault(d.conf, d.logger); err != nil {
+		return err
+	}
+	if err := d.tokens.createAdmin(d.conf); err != nil || d.automatic == nil {
+		return err
+	}
+	return d.automatic.openSelfSigned(d.conf.DataDir, d.conf.Name, d.listeners, d.logger)
 }
 
 // openServices opens the features, the gateway and the private APIs on the open peer.
@@ -140,6 +151,9 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 	}
 	if err := d.openFeatures(); err != nil {
 		return err
+	}
+	if d.automatic != nil {
+		d.automatic.sites.Store(d.sites)
 	}
 	if err := d.openGateway(); err != nil {
 		return err

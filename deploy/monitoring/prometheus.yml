@@ -10,7 +10,7 @@ rule_files:
 scrape_configs:
   - job_name: underlay
     metrics_path: /metrics
-    scheme: http # https if the peers have api.tls_cert
+    scheme: http # https if the peers have api.tls_cert or api.tls_automatic
     authorization:
       credentials_file: /etc/prometheus/underlay-token # the token of api.metrics_token_file
     ec2_sd_configs:

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -43,6 +44,28 @@ func cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cook
 // cookies returns all cookies of a name that a request has.
 func cookies(r *http.Request, name string) []*http.Cookie {
 	return r.CookiesNamed(cookieName(r, name))
+}
+
+// checkPageHost refuses the console under a host of Options.ServesPages. The prefix __Host- does not
+// protect cookies there, because it ignores the port. Other requests lose their cookies.
+func (g *Guard) checkPageHost(r *http.Request) (*http.Request, *refusal) {
+	console := strings.HasPrefix(r.URL.Path+"/", consolePath)
+	if g.servesPages == nil || !console && r.Header["Cookie"] == nil {
+		return r, nil
+	}
+	at := url.URL{Host: strings.ToLower(r.Host)}
+	host, port := strings.TrimSuffix(at.Hostname(), "."), cmp.Or(at.Port(), "9095")
+	if !g.servesPages(host) {
+		return r, nil
+	}
+	if console {
+		return r, refuse(http.StatusMisdirectedRequest, "the console is not served at %[1]s, because "+
+			"published pages share this host's cookies; open a tunnel with \"ssh -L "+
+			"%[2]s:127.0.0.1:%[2]s %[1]s\", and go to https://127.0.0.1:%[2]s/ui/ instead", host, port)
+	}
+	r = r.Clone(r.Context())
+	r.Header.Del("Cookie")
+	return r, nil
 }
 
 // RemovePlanted tells the browser to delete the planted session cookies for the request's URL. The

@@ -23,11 +23,14 @@ import (
 // Options configure the accounts.
 type Options struct {
 	Settings
-	State  *peerstate.Tracker // nil: the peer is always ready
-	S3     S3
-	Kubo   map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
-	OIDC   OIDC
-	Logger *slog.Logger
+	State *peerstate.Tracker // nil: the peer is always ready
+	S3    S3
+	Kubo  map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
+	OIDC  OIDC
+	// ServesPages reports whether the gateway serves pages under a host, which then gets neither the
+	// console nor sessions. It may be nil.
+	ServesPages func(host string) bool
+	Logger      *slog.Logger
 	// PasswordCost is the bcrypt cost of new passwords; 0: the safe default. Only tests set it.
 	PasswordCost int
 }
@@ -68,6 +71,8 @@ type Guard struct {
 	provider  *provider // nil if OpenID Connect is not configured
 	api       http.Handler
 
+	servesPages func(host string) bool // may be nil
+
 	// handOver transfers all resources of one account to another, see peer.Peer.HandOver.
 	handOver func(ctx context.Context, from string, to consensus.Owner) (map[string]int, error)
 }
@@ -76,7 +81,7 @@ type Guard struct {
 // only this package's routes and those built into package access.
 func New(registry *Registry, o Options) (*Guard, error) {
 	g := &Guard{
-		registry: registry, logger: o.Logger, s3: o.S3,
+		registry: registry, logger: o.Logger, s3: o.S3, servesPages: o.ServesPages,
 		passwords: newPasswords(cmp.Or(o.PasswordCost, passwordCost)),
 		attempts:  newAttemptLimiter(time.Now),
 		provider:  newProvider(o.OIDC), state: peerstate.OrReady(o.State),
@@ -158,7 +163,11 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			dialect.refuse(w, r, refuse(http.StatusForbidden, "%s", err))
 			return
 		}
-		r = g.allowHosts(r)
+		r, misdirected := g.checkPageHost(g.allowHosts(r))
+		if misdirected != nil {
+			dialect.refuse(w, r, misdirected)
+			return
+		}
 		row, _ := find(r)
 		need := row.Needs
 		if need == access.Public || g.preflight(r) {

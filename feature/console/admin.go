@@ -25,6 +25,7 @@ type adminPages struct {
 	backups  Backups
 	settings func() ([]Setting, error)
 	audit    rest.Audit
+	apiURL   string
 }
 
 func (pg *adminPages) routes() []route {
@@ -142,7 +143,7 @@ func (pg *adminPages) createToken(c *call) error {
 	if err != nil {
 		return err
 	}
-	return pg.showAdmin(c, adminData{NewToken: &created, Snippet: snippet(c.r, created)})
+	return pg.showAdmin(c, adminData{NewToken: &created, Snippet: snippet(c.r, pg.apiURL, created)})
 }
 
 func (pg *adminPages) createUser(c *call) error {

@@ -118,6 +118,8 @@ func explain(status int) (title, advice string) {
 		return "Not enough room", "Remove some content, or ask an administrator for more room."
 	case http.StatusForbidden:
 		return "Not allowed", "Ask an administrator for access."
+	case http.StatusMisdirectedRequest:
+		return "The console has another address", ""
 	case http.StatusTooManyRequests:
 		return "Too many attempts", "Wait a minute, and try again."
 	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:

@@ -46,6 +46,8 @@ type Options struct {
 	Settings func() ([]Setting, error) // the effective settings of this peer
 	Gateway  Gateway
 	Sessions *accounts.Guard
+	// APIURL is the API's URL for other hosts; empty: the one by which the browser has come.
+	APIURL string
 	// AccountName returns the name of the account with an ID.
 	AccountName func(id string) string
 	// CannotPublish reports whether an account has valid credentials, but none that may change names.
@@ -55,7 +57,7 @@ type Options struct {
 }
 
 // Sources has all dependencies of the console: the Options, and the parts of the peer that it uses.
-// All fields are required.
+// All fields but APIURL are required.
 type Sources struct {
 	Options
 	Pins       pinAPI

@@ -96,10 +96,10 @@ func grantRequest(c *call) (api.GrantRequest, error) {
 	return wanted, nil
 }
 
-// snippet returns shell commands that use a new token.
-func snippet(r *http.Request, c api.Grant) string {
-	text := fmt.Sprintf("export UNDERLAY_API=%s://%s\nexport UNDERLAY_TOKEN=%s\n", access.Scheme(r),
-		r.Host, c.Token)
+// snippet returns shell commands that use a new token. apiURL is Options.APIURL.
+func snippet(r *http.Request, apiURL string, c api.Grant) string {
+	text := fmt.Sprintf("export UNDERLAY_API=%s\nexport UNDERLAY_TOKEN=%s\n",
+		cmp.Or(apiURL, access.Scheme(r)+"://"+r.Host), c.Token)
 	if slices.Contains(c.Scopes, "add") || slices.Contains(c.Scopes, "admin") {
 		return text + "underlay add -r --name website public/"
 	}

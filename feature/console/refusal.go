@@ -25,6 +25,8 @@ func helpfulLinks(status int) []anchor {
 	switch status {
 	case http.StatusUnauthorized:
 		return []anchor{signIn}
+	case http.StatusMisdirectedRequest: // this host has no page of the console
+		return nil
 	case http.StatusForbidden: // offer only pages that even a tenant may open
 		return []anchor{{Path: bucketsRoot, Title: "Buckets"},
 			{Path: accounts.AccountPath, Title: "Your account"}, signIn}

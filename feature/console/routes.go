@@ -55,7 +55,7 @@ func clusterRoutes(s Sources) []route {
 		outages: s.Outages}
 	signIn := &signInPages{sessions: s.Sessions}
 	admin := &adminPages{sessions: s.Sessions, backups: s.Backups, settings: s.Settings,
-		audit: s.Audit}
+		audit: s.Audit, apiURL: s.APIURL}
 	keys := &keyPages{buckets: s.Buckets}
 	return slices.Concat(health.routes(), history.routes(), signIn.routes(), admin.routes(),
 		keys.routes(), accountRoutes(), moveRoutes())

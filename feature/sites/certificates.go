@@ -15,6 +15,12 @@ import (
 // TLS returns the configuration of the gateway's HTTPS listener. It needs Options.HTTPS.
 func (s *Sites) TLS() *tls.Config { return s.o.Certs.TLS() }
 
+// Certificate returns the gateway's valid certificate for a host, or nil. It orders none, and needs
+// no leader. It needs Options.HTTPS.
+func (s *Sites) Certificate(ctx context.Context, host string) *tls.Certificate {
+	return s.o.Certs.Valid(ctx, host)
+}
+
 // CertificateProblems returns the gateway's certificates whose renewal has failed or is overdue,
 // and the hosts without one.
 func (s *Sites) CertificateProblems(ctx context.Context) (late []api.Certificate,

@@ -28,7 +28,7 @@ func nearest() map[string]string {
 		"feature/moves":      "stock/adopt_lists stock/adopt_repo",
 		"feature/pinservice": "itest/psa itest/claims",
 		"feature/s3":         "s3test/stories s3test/privacy s3test/guards s3test/limits",
-		"feature/sites":      "itest/publish* itest/acme itest/editors",
+		"feature/sites":      "itest/publish* itest/acme* itest/editors",
 		"gateway":            "itest/gateway* itest/deny itest/web",
 		"internal/traffic":   "itest/traffic",
 		"peer/ipfs":          "itest/blocks itest/collect itest/damage*",

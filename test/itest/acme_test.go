@@ -30,6 +30,7 @@ type pebble struct {
 	settings string            // a file for the peers
 	gateway  map[string]string // the settings in its section gateway
 	roots    *x509.CertPool
+	process  *os.Process
 	// route returns the address that gets a challenge over TLS or HTTP; empty: none.
 	route atomic.Pointer[func(secure bool) string]
 }
@@ -60,6 +61,7 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	pb.process = cmd.Process
 	t.Cleanup(func() { _ = cmd.Wait() })
 	Eventually(t, time.Minute, func() error {
 		resp, err := model.Client().Get("https://" + manage + "/roots/0")

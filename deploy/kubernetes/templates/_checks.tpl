@@ -24,7 +24,7 @@
     {{- fail "ingress.hosts must begin with the gateway's host name, without a wildcard" -}}
   {{- end -}}
   {{- if and .serviceMonitor.enabled (eq (include "underlay.apiScheme" $) "https") -}}
-    {{- fail "serviceMonitor scrapes plain HTTP; write your own for settings.api.tls_cert" -}}
+    {{- fail "serviceMonitor scrapes plain HTTP; write your own for an API with TLS" -}}
   {{- end -}}
   {{- if and .swarm.enabled .swarm.domain (dig "ipfs" "Addresses" "AppendAnnounce" "" .settings) -}}
     {{- fail "settings.ipfs.Addresses.AppendAnnounce cannot be set together with swarm.domain" -}}

@@ -12,7 +12,7 @@
 {{- end -}}
 
 {{- define "underlay.apiScheme" -}}
-http{{ if (.Values.settings.api).tls_cert }}s{{ end }}
+http{{ if or (.Values.settings.api).tls_cert (.Values.settings.api).tls_automatic }}s{{ end }}
 {{- end -}}
 
 {{- define "underlay.selector" -}}

@@ -144,7 +144,7 @@ func (c *Certs) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 		return c.authority.magic.GetCertificateWithContext(ctx, hello)
 	}
 	for {
-		if cert := c.valid(ctx, host); cert != nil {
+		if cert := c.Valid(ctx, host); cert != nil {
 			return cert, nil
 		}
 		if err := c.request(ctx, host, maxRetry); err != nil && !errors.Is(err, errOrdered) {
@@ -156,8 +156,8 @@ func (c *Certs) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 	}
 }
 
-// valid returns a host's unexpired certificate from this peer's applied state, or nil.
-func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
+// Valid returns a host's unexpired certificate from this peer's applied state, or nil.
+func (c *Certs) Valid(ctx context.Context, host string) *tls.Certificate {
 	if cert, ok := c.unsaved.Load(host); ok {
 		return cert.(*tls.Certificate)
 	}
@@ -184,4 +184,4 @@ func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
 }
 
 // Has reports whether a host has a valid certificate.
-func (c *Certs) Has(ctx context.Context, host string) bool { return c.valid(ctx, host) != nil }
+func (c *Certs) Has(ctx context.Context, host string) bool { return c.Valid(ctx, host) != nil }

@@ -160,7 +160,7 @@ func (c *cluster) record() record {
 // leaf returns the certificate that visitors get.
 func (c *cluster) leaf() *x509.Certificate {
 	c.t.Helper()
-	cert := c.valid(c.ctx, c.host)
+	cert := c.Valid(c.ctx, c.host)
 	if cert == nil {
 		c.t.Fatalf("there is no certificate: %s", c.record().Error)
 	}

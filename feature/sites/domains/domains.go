@@ -117,6 +117,13 @@ func (d *Domains) own() []string {
 	return append(d.o.Hosts(), d.gateway.Hostname())
 }
 
+// IsOwn reports whether the settings name a host for the gateway, in lower case. Addresses and
+// local names do not count, because they get no certificate.
+func (d *Domains) IsOwn(host string) bool {
+	valid, ok := parse.Host(host)
+	return ok && valid == host && !inDomain(host, localhost) && slices.Contains(d.own(), host)
+}
+
 // Own returns the gateway's host names that need a certificate before their first visitor: that of
 // its URL, and the others that are public and have no wildcard.
 func (d *Domains) Own() []string {
