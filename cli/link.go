@@ -88,9 +88,13 @@ func (s *Session) linkTo(gateway string) string {
 	if reachable == nil {
 		return ""
 	}
-	if allAddrs {
+	switch local := isLoopback(reachable.Hostname()); {
+	case allAddrs && local && s.inContainer():
+		s.Note("outside this container, links need the address at which its port %s is published; "+
+			"set gateway.public_url to that", reachable.Port())
+	case allAddrs:
 		s.ReplaceLoopback(reachable)
-	} else if isLoopback(reachable.Hostname()) && s.sshServer() != "" {
+	case local && s.sshServer() != "":
 		s.Note("the link works only on this machine. For others, set gateway.listen or "+
 			"gateway.public_url; for yourself, connect with ssh -L %s:%s", reachable.Port(),
 			reachable.Host)
@@ -127,11 +131,15 @@ func (s *Session) sshServer() string {
 	return ""
 }
 
+// inContainer reports whether the command runs in a container. Our image sets the variable.
+func (s *Session) inContainer() bool { return Getenv(s.Lookup, "container") != "" }
+
 // ReplaceLoopback gives a loopback URL an address of this machine at which its port is open, so
 // that other machines can use it. It prefers the server address of the SSH session. The URL stays
-// if there is none, as when the peer is reached through a tunnel.
+// if there is none, as when the peer is reached through a tunnel. It also stays in a container,
+// whose own address is private.
 func (s *Session) ReplaceLoopback(at *url.URL) {
-	if !isLoopback(at.Hostname()) {
+	if !isLoopback(at.Hostname()) || s.inContainer() {
 		return
 	}
 	var hosts []string

@@ -150,7 +150,7 @@ func endpointFor(s *cli.Session, reported string) string {
 	case strings.HasPrefix(s.API.URL(), "https:"):
 		// Assume that S3 has the API's certificate, which may be valid for no other host.
 		there.Scheme = "https"
-	case cli.Getenv(s.Lookup, "container") == "": // a container is reached by its published port
+	default:
 		s.ReplaceLoopback(there)
 	}
 	return there.String()
