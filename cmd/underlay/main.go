@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/commands"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/runfile"
 )
@@ -116,12 +117,12 @@ func daemonCommand(env environment) *cobra.Command {
 			env.warnOfVariables()
 			conf, err := load()
 			if err != nil {
-				return wrongSettings(err)
+				return wrongSettings(disk.NameUser(err))
 			}
 			if err := env.checkKuboVariables(conf); err != nil {
 				return wrongSettings(err)
 			}
-			return runProcess(cmd.Context(), conf, load, env)
+			return disk.NameUser(runProcess(cmd.Context(), conf, load, env))
 		},
 	}
 	load = withConfig(cmd, env)

@@ -44,6 +44,16 @@ func Unreachable(path string) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.ENOTDIR)
 }
 
+// NameUser adds the numbers of this process's user and group to an error about a file's
+// permissions. The owner of a container's volume must match them. Other errors stay as they are.
+func NameUser(err error) error {
+	if !errors.Is(err, unix.EACCES) || !errors.As(err, new(*fs.PathError)) {
+		return err
+	}
+	return fmt.Errorf("%w; the peer runs as user %d and group %d, so give them access to the file or "+
+		"its volume, for example with chown", err, os.Geteuid(), os.Getegid())
+}
+
 // SameFileSystem reports whether two paths exist on one file system.
 func SameFileSystem(a, b string) bool {
 	var x, y unix.Stat_t
