@@ -93,6 +93,8 @@ type MoveStatus struct {
 	Refused    int           `json:"refused"`
 	Problems   []MoveProblem `json:"problems,omitempty"` // the first incomplete or refused items
 	Notes      []string      `json:"notes,omitempty"`
+	// Warnings describe results that can break an application, although the move succeeds.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Ended reports whether the state is final.

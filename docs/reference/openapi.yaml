@@ -1731,6 +1731,7 @@ components:
         refused: { type: integer }
         problems: { type: array, maxItems: 10, items: { $ref: "#/components/schemas/MoveProblem" } }
         notes: { type: array, items: { type: string } }
+        warnings: { type: array, maxItems: 10, items: { type: string }, description: "Results that can break an application, although the move succeeds." }
     Backups:
       type: object
       required: [to, every]

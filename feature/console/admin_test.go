@@ -183,7 +183,7 @@ func TestAdminPages(t *testing.T) {
 			"used": {"pins": 4}}]`,
 		"GET /access/users": `[{"name": "bob", "scopes": ["pin", "add"],
 			"created": "2026-03-11T11:00:00Z", "expires": "2026-03-11T14:00:00Z"}]`,
-		"GET /moves": `[{"id": "m", "state": "done"}]`,
+		"GET /moves": `[{"id": "m", "state": "done", "warnings": ["another name"]}]`,
 	}})
 	f.audit = []api.AuditEntry{{At: noon().Add(-time.Hour), What: "first", Credential: "token 7"},
 		{At: noon().Add(-time.Minute), What: "x", Detail: "second", Account: "ada", Via: "p"}}
@@ -192,7 +192,7 @@ func TestAdminPages(t *testing.T) {
 		"":          "bob can publish, add and remove content user, created 1h ago, expires in 2h",
 		"/accounts": "ada ID: user ada. No user or token 4 of 10 pins",
 		"/audit":    "second ada , through peer1 1m ago first token 7 (cluster) 1h ago",
-		"/moves":    "done",
+		"/moves":    "Warning: another name",
 	} {
 		w := get(c, "/ui/admin"+path)
 		if page := text(w.Body.String()); w.Code != http.StatusOK || !strings.Contains(page, want) {

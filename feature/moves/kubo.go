@@ -192,6 +192,9 @@ func (r *run) adoptKey(ctx context.Context, state *kuborepo.State, k kuborepo.Ke
 	r.count(&r.record.Keys, known)
 	if called != k.Name {
 		r.note("the key %s is called %s here, because its name is taken", k.Name, called)
+		r.warn("an application that publishes with the key %s gets ANOTHER IPNS NAME here, and no "+
+			"longer updates /ipns/%s. To keep that name, let it publish with the key %s, or adopt into "+
+			"a new cluster before you start the application", k.Name, ipns.NameFromPeer(id), called)
 	}
 	record, err := state.Record(ctx, id)
 	if err != nil || record == nil {

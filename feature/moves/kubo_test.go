@@ -68,11 +68,19 @@ func adoptRepository(t *testing.T, r *rig) {
 	contains(t, r.expect(t, api.MoveRequest{From: dir}, want).Notes, "settings: Gateway.NoFetch",
 		"alternatives: Datastore.GCPeriod")
 	want.known = 4
-	r.expect(t, api.MoveRequest{From: dir}, want)
+	if again := r.expect(t, api.MoveRequest{From: dir}, want); len(again.Warnings) > 0 {
+		t.Errorf("the key has kept its name, but the adoption warns: %q", again.Warnings)
+	}
 	contains(t, r.expect(t, api.MoveRequest{From: dir, Release: true}, counts{}).Notes, "may delete")
 	testkit.Must(t, os.RemoveAll(dir))
 	if !r.hasBlock(t, leaf) {
 		t.Error("the release has not copied the blocks")
+	}
+
+	second, _ := kuboRepo(t, "second")
+	for _, dry := range []bool{true, false} {
+		contains(t, r.finish(t, api.MoveRequest{From: second, DryRun: dry}).Warnings,
+			"key self gets ANOTHER IPNS NAME", "/ipns/k51", "publish with the key self-")
 	}
 }
 

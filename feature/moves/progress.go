@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
-// The record of a move lists at most maxListed problems and as many notes. The texts of a problem
-// are cut to textBytes.
+// The record of a move lists at most maxListed problems and as many notes and warnings. The texts
+// of a problem are cut to textBytes.
 const (
 	maxListed = 10
 	textBytes = 250
@@ -38,11 +40,18 @@ func (r *run) countBytes(bytes int) { r.update(func(m *move) { m.Bytes += uint64
 func (r *run) note(format string, args ...any) {
 	r.update(func(m *move) {
 		text := truncate(fmt.Sprintf(format, args...), 2*textBytes)
-		if len(m.Notes) < maxListed && !slices.Contains(m.Notes, text) {
+		listed, warnings := m.remarks()
+		if strings.HasPrefix(text, warningPrefix) {
+			listed = warnings
+		}
+		if len(listed) < maxListed && !slices.Contains(m.Notes, text) {
 			m.Notes = append(m.Notes, text)
 		}
 	})
 }
+
+// warn records a result that can break an application. Unlike a problem, it fails no command.
+func (r *run) warn(format string, args ...any) { r.note(warningPrefix+format, args...) }
 
 // missingError is the error for content with missing blocks.
 type missingError struct{ error }
@@ -61,7 +70,7 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 	if err == nil || errors.As(err, new(fatalError)) {
 		return err
 	}
-	p := problem{What: what, Name: name, Reason: err.Error(),
+	p := problem{What: what, Name: name, Reason: disk.NameUser(err).Error(),
 		Incomplete: errors.As(err, new(missingError))}
 	r.update(func(m *move) {
 		r.problems.Add(p)

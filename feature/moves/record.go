@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"strings"
 	"time"
 
 	"github.com/underlay/underlay/api"
@@ -53,6 +54,21 @@ type progress struct {
 	Notes      []string  `json:"notes,omitempty"`
 }
 
+// warningPrefix marks a stored note as a warning. A member of release 0.7 shows it as a note.
+const warningPrefix = "WARNING: "
+
+// remarks separates the stored notes into plain ones and warnings.
+func (p progress) remarks() (notes, warnings []string) {
+	for _, note := range p.Notes {
+		if warning, ok := strings.CutPrefix(note, warningPrefix); ok {
+			warnings = append(warnings, warning)
+		} else {
+			notes = append(notes, note)
+		}
+	}
+	return notes, warnings
+}
+
 // problem is the stored form of api.MoveProblem, in a record and in the file of problems.
 type problem struct {
 	What       string `json:"what"`
@@ -98,8 +114,9 @@ func (m move) status() api.MoveStatus {
 		Started: m.Started, Updated: m.Updated,
 		Pins: m.Pins, Files: m.Files, Keys: m.Keys, Names: m.Names, Settings: m.Settings,
 		Known: m.Known, Pending: m.Pending, Bytes: m.Bytes,
-		Incomplete: m.Incomplete, Refused: m.Refused, Notes: m.Notes,
+		Incomplete: m.Incomplete, Refused: m.Refused,
 	}
+	s.Notes, s.Warnings = m.remarks()
 	for _, p := range m.Problems {
 		s.Problems = append(s.Problems, api.MoveProblem(p))
 	}

@@ -50,7 +50,8 @@ func TestRecordHasAllPublicFields(t *testing.T) {
 	record, err := newMoves(dependencies{}).table.Codec.Decode([]byte(storedFull))
 	testkit.Must(t, err)
 	var status api.MoveStatus
-	decodeAllFields(t, "{"+storedStatus+"}", &status, "PeerDown")
+	decodeAllFields(t, "{"+storedStatus+`,"warnings":["w"]}`, &status, "PeerDown")
+	record.Notes = append(record.Notes, "WARNING: w")
 	if got := record.status(); !reflect.DeepEqual(got, status) {
 		t.Errorf("the status is %+v, want %+v", got, status)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/weburl"
@@ -154,8 +155,8 @@ func (m *Moves) kindOfPath(r *api.MoveRequest) (string, error) {
 	info, err := os.Stat(r.From)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%w; the path must be readable for the process of the peer %s", err,
-			m.o.Name)
+		return "", disk.NameUser(fmt.Errorf(
+			"%w; the path must be readable for the process of the peer %s", err, m.o.Name))
 	case kuborepo.Is(r.From):
 		return api.MoveRepo, nil
 	case info.IsDir():

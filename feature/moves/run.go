@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/jobs"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
@@ -86,7 +87,8 @@ func newRun(m *Moves, of move) *run {
 }
 
 // Run implements jobs.Attempt. Problems with individual items are not errors.
-func (r *run) Run(ctx context.Context, problems *jobs.Problems) error {
+func (r *run) Run(ctx context.Context, problems *jobs.Problems) (err error) {
+	defer func() { err = disk.NameUser(err) }()
 	ctx = r.record.asInitiator(ctx)
 	defer r.web.CloseIdleConnections()
 	r.problems = problems

@@ -29,6 +29,7 @@ func Move(m api.MoveStatus) string {
 	add(m.Pending, fmt.Sprintf("%d to fetch", m.Pending))
 	add(m.Incomplete, fmt.Sprintf("%d incomplete", m.Incomplete))
 	add(m.Refused, fmt.Sprintf("%d refused", m.Refused))
+	add(len(m.Warnings), Plural(len(m.Warnings), "warning"))
 	switch {
 	case m.PeerDown:
 		parts = append(parts, "paused while "+m.PeerName+" is down")

@@ -72,6 +72,9 @@ func showMove(ctx context.Context, s *cli.Session, m api.MoveStatus) error {
 	for _, note := range m.Notes {
 		s.Note("%s", cli.Printable(note))
 	}
+	for _, warning := range m.Warnings {
+		s.Warn("WARNING: %s", cli.Printable(warning))
+	}
 	switch {
 	case m.State == api.MoveFailed:
 		return errors.New(cli.Printable(m.Error))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/test/testkit"
@@ -62,5 +63,23 @@ func TestCompressedInputIsNamed(t *testing.T) {
 	_, err := readList(strings.NewReader("\x1f\x8b\x08"))
 	if err == nil || !strings.Contains(err.Error(), "is compressed") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// A warning reaches whoever runs the command, also with the flags that scripts use.
+func TestWarningsAreLoud(t *testing.T) {
+	for _, c := range []struct {
+		quiet, json bool
+		output      string
+	}{{output: "1 warning"}, {quiet: true}, {json: true, output: "another name"}} {
+		var stdout, stderr strings.Builder
+		s := cli.NewSession(cli.Environment{Lookup: os.LookupEnv, Stdout: &stdout, Stderr: &stderr}, nil)
+		s.Quiet, s.JSON = c.quiet, c.json
+		testkit.Must(t, showMove(t.Context(), s,
+			api.MoveStatus{State: api.MoveDone, Warnings: []string{"another name"}}))
+		if !strings.Contains(stderr.String(), "WARNING: another name") ||
+			!strings.Contains(stdout.String(), c.output) {
+			t.Errorf("%+v: got %q, and on standard error %q", c, &stdout, &stderr)
+		}
 	}
 }
