@@ -186,7 +186,7 @@ func TestAdoptEveryDatastore(t *testing.T) {
 		untouched := old.state()
 		m := op.move("", "adopt", old.dir)
 		if renamed := strings.Contains(m.Notes[0], "called self-"); len(m.Problems) > 0 || m.Keys != 1 ||
-			renamed != (store != "pebbleds") {
+			renamed != (store != "pebbleds") || renamed != (len(m.Warnings) == 1) {
 			t.Errorf("%s: got %+v; only the first key may become self", store, m)
 		}
 		testkit.Must(t, op.on.PinnedOn(root, 1))

@@ -67,7 +67,7 @@ func (o operator) move(want string, args ...string) (m api.MoveStatus) {
 	last := out[strings.LastIndex(out, "\n")+1:]
 	_ = json.Unmarshal([]byte(last), &m) // then it has no state
 	numbers := m
-	numbers.Bytes = 0
+	numbers.Bytes, numbers.Warnings = 0, nil
 	if m.State != api.MoveDone || want != "" && human.Move(numbers) != want ||
 		(err != nil) != (len(m.Problems) > 0) || len(m.Problems) != m.Incomplete+m.Refused {
 		o.t.Fatalf("underlay %v: got %q, want %q: %v %s\n%.3000s", args, human.Move(numbers), want, err,
