@@ -107,7 +107,8 @@ func TestPrivateListenersShareTheCertificate(t *testing.T) {
 	renewed := awaitIssued(t, first, one, two)
 
 	_ = a.process.Kill()
-	c.KillAll(one, two)
+	c.Stop(one) // a kill could lose the last applied entries
+	c.Kill(two)
 	c.Restart(one) // without a leader
 	if got := awaitIssued(t, first, one); got != renewed {
 		t.Errorf("after a restart: %q, want %q", got, renewed)
