@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -98,6 +100,25 @@ func (g *Globals) WithSession(cmd *cobra.Command, changes *bool, run Action) *co
 			defer cancel()
 		}
 		return s.finish(run(ctx, s, args))
+	}
+	return cmd
+}
+
+// LocalCommand sets the action of a command that works on this machine's files. Its session has no
+// client, so the command refuses the flags that choose a peer.
+func (g *Globals) LocalCommand(cmd *cobra.Command, run Action) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if g.api+g.token+g.tokenFile+g.auth != "" || g.tls != (client.TLS{}) || g.timeout != 0 {
+			return Usagef("\"%s\" works on the files of this machine; of the common flags it takes only "+
+				"--json and --quiet", cmd.CommandPath())
+		}
+		s := NewSession(g.env, nil)
+		s.JSON, s.Quiet = g.json, g.quiet
+		err := run(cmd.Context(), s, args)
+		if errors.Is(err, context.Canceled) {
+			return Interruption("interrupted; you can repeat the command")
+		}
+		return cmp.Or(err, s.out.err)
 	}
 	return cmd
 }

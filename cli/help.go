@@ -152,9 +152,14 @@ func splitFlags(cmd *cobra.Command) (first, others *pflag.FlagSet) {
 	return first, others
 }
 
-// wrap breaks paragraphs into lines of at most helpWidth columns, each with the given indent.
-// It never splits a word, and leaves paragraphs unchanged if they are already indented.
-func wrap(text, indent string) string {
+// Wrap breaks paragraphs into lines of at most width columns. It never splits a word, and leaves
+// paragraphs unchanged if they are already indented.
+func Wrap(text string, width int) string { return wrapTo(width, text, "") }
+
+// wrap is like Wrap for the help, and begins each line with an indent.
+func wrap(text, indent string) string { return wrapTo(helpWidth, text, indent) }
+
+func wrapTo(width int, text, indent string) string {
 	var lines []string
 	for paragraph := range strings.SplitSeq(text, "\n\n") {
 		if len(lines) > 0 {
@@ -166,7 +171,7 @@ func wrap(text, indent string) string {
 		}
 		line := indent
 		for word := range strings.FieldsSeq(paragraph) {
-			if line != indent && utf8.RuneCountInString(line+" "+word) > helpWidth {
+			if line != indent && utf8.RuneCountInString(line+" "+word) > width {
 				lines = append(lines, line)
 				line = indent
 			}

@@ -16,8 +16,11 @@ type listener struct {
 	port       uint16
 }
 
-func (c Config) checkListeners(fs *faults) {
-	var seen []listener
+// Listener is the address in a setting on which the peer listens.
+type Listener struct{ Setting, Addr string }
+
+// Listeners returns the listeners that are not turned off, without those of the IPFS node.
+func (c Config) Listeners() (all []Listener) {
 	for _, l := range []struct {
 		path, addr string
 		optional   bool
@@ -30,20 +33,27 @@ func (c Config) checkListeners(fs *faults) {
 		{"s3.listen", c.S3.Listen, true},
 		{"cluster.listen", c.Cluster.Listen, false},
 	} {
-		if l.addr == "" && l.optional {
-			continue
+		if l.addr != "" || !l.optional {
+			all = append(all, Listener{l.path, l.addr})
 		}
-		host, port, problem := splitHostPort(l.addr)
+	}
+	return all
+}
+
+func (c Config) checkListeners(fs *faults) {
+	var seen []listener
+	for _, l := range c.Listeners() {
+		host, port, problem := splitHostPort(l.Addr)
 		if problem != "" {
-			fs.add(l.path, "%s", problem)
+			fs.add(l.Setting, "%s", problem)
 			continue
 		}
 		for _, other := range seen {
 			if port != 0 && port == other.port && (covers(host, other.host) || covers(other.host, host)) {
-				fs.add(l.path, "uses port %d, as %s does", port, other.path)
+				fs.add(l.Setting, "uses port %d, as %s does", port, other.path)
 			}
 		}
-		seen = append(seen, listener{l.path, host, port})
+		seen = append(seen, listener{l.Setting, host, port})
 	}
 }
 

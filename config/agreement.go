@@ -25,6 +25,11 @@ func (s Setting) sameOn(members agreement) Setting {
 	return s
 }
 
+// MustAgree reports whether all members need the same value. An edge needs fewer.
+func (s Setting) MustAgree(edge bool) bool {
+	return s.agreement == allMembers || s.agreement == allButEdges && !edge
+}
+
 // Digests returns, by path, a digest of each setting that this peer must share with the other
 // members. It is "" for an empty value. Credentials do not enter it. Members of different releases
 // compare the digests, so their form must not change.
@@ -32,7 +37,7 @@ func (c Config) Digests() map[string]string {
 	digests := make(map[string]string)
 	for _, s := range c.table() {
 		switch {
-		case s.agreement == mayDiffer, s.agreement == allButEdges && c.Cluster.Edge:
+		case !s.MustAgree(c.Cluster.Edge):
 		case strings.HasPrefix(s.Path, "cluster.replication_"): // the members compare the numbers
 		case len(s.canonicalValue()) == 0:
 			digests[s.Path] = ""

@@ -40,17 +40,22 @@ func Load(opts LoadOptions) (Config, error) {
 	if opts.Flags != nil {
 		l.loadFlags(opts.Flags)
 	}
-	l.config.expandPaths(opts.Getenv)
-	l.hidePastedSecrets()
-	l.config.sources = l.sources
-	if l.config.IsVolunteer() {
-		l.config.useVolunteerDefaults()
-	}
+	l.finish(opts.Getenv)
 	if fileErr != nil {
 		// The file's values are unknown, so a check could report false faults.
 		return l.config, errors.Join(fileErr, l.faults.err())
 	}
 	return l.config, append(l.faults, l.config.check()...).err()
+}
+
+// finish completes the settings after the last source.
+func (l *loader) finish(getenv func(string) (string, bool)) {
+	l.config.expandPaths(getenv)
+	l.hidePastedSecrets()
+	l.config.sources = l.sources
+	if l.config.IsVolunteer() {
+		l.config.useVolunteerDefaults()
+	}
 }
 
 // filePath returns the path of the settings file, or "".

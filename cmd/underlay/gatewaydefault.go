@@ -22,15 +22,8 @@ const (
 // keepsPublicGateway reports whether gateway.listen is not set, and the data directory is from
 // release 0.1.
 func keepsPublicGateway(conf config.Config) bool {
-	return conf.Source("gateway.listen") == "default" && hasPeer(conf.DataDir) &&
+	return conf.Source("gateway.listen") == "default" && datadir.HasPeer(conf.DataDir) &&
 		!exists(filepath.Join(conf.DataDir, localGatewayFile))
-}
-
-// hasPeer reports whether a peer has run in a data directory. It looks for files that every release
-// creates, because an operator may prepare folders, links, keys and identities beforehand.
-func hasPeer(dir string) bool {
-	return exists(filepath.Join(dir, "cluster", "log", "meta")) ||
-		exists(filepath.Join(dir, "ipfs", "underlay-pins", "LOCK"))
 }
 
 // exists also returns true on errors, which keep the peer from starting anyway.
@@ -46,7 +39,7 @@ func recordGatewayDefault(conf config.Config, logger *slog.Logger) error {
 			"gateway.listen to keep or change this", "gateway", conf.Gateway.Listen)
 		return nil
 	}
-	if hasPeer(conf.DataDir) {
+	if datadir.HasPeer(conf.DataDir) {
 		return nil
 	}
 	if err := datadir.Create(conf.DataDir); err != nil {

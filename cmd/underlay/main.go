@@ -107,7 +107,7 @@ func daemonCommand(env environment) *cobra.Command {
 	var load func() (config.Config, error)
 	cmd := &cobra.Command{
 		Use:        "daemon",
-		SuggestFor: []string{"start", "init", "serve", "run"},
+		SuggestFor: []string{"start", "serve", "run"},
 		Short:      "Run one peer",
 		Long: "Run one peer until it is interrupted. The first start creates the data directory. Flags " +
 			"override environment variables (UNDERLAY_...), and these override the file (--config).",

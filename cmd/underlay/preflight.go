@@ -18,11 +18,12 @@ import (
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/datadir"
 )
 
 // This file checks for machine set-ups that would make a peer fail without a clear error.
 
-func swarmKeyFile(c config.Config) string { return filepath.Join(c.DataDir, "ipfs", "swarm.key") }
+func swarmKeyFile(c config.Config) string { return datadir.Paths(c.DataDir).SwarmKey() }
 
 // checkKuboVariables warns of the variables that only kubo's container image applies. It refuses a
 // first start that would join the public network in spite of a swarm key in such a variable.
@@ -43,7 +44,7 @@ func (e environment) checkKuboVariables(c config.Config) error {
 		case !c.PublicNetwork || exists(swarmKeyFile(c)):
 			e.warn(fmt.Sprintf("%s has no effect, because the node reads a key only from %s; %s", name,
 				swarmKeyFile(c), steps))
-		case hasPeer(c.DataDir):
+		case datadir.HasPeer(c.DataDir):
 			e.warn(fmt.Sprintf("%s has no effect, so this peer is in the public IPFS network; %s", name,
 				steps))
 		default:

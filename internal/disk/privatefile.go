@@ -21,16 +21,30 @@ func WritePrivate(path string, data []byte) error {
 
 // CreatePrivate is WritePrivate for content that a function writes.
 func CreatePrivate(path string, write func(io.Writer) error) error {
-	return createPrivate(path, write, SyncDir)
+	return createPrivate(path, func(file *os.File) error { return write(file) }, SyncDir)
 }
 
 // CreateForUser is [CreatePrivate] for a file outside the peer's data, which may be on a share. See
 // [SyncDirIfSupported].
 func CreateForUser(path string, write func(io.Writer) error) error {
-	return createPrivate(path, write, SyncDirIfSupported)
+	return createPrivate(path, func(file *os.File) error { return write(file) }, SyncDirIfSupported)
 }
 
-func createPrivate(path string, write func(io.Writer) error, syncDir func(string) error) error {
+// Access is the mode and the owner of a file. An ID of -1 stands for that of this process.
+type Access struct {
+	Mode     os.FileMode
+	UID, GID int
+}
+
+// WriteWithAccess is [WritePrivate] for a file that others need. It never has another access.
+func WriteWithAccess(path string, data []byte, a Access) error {
+	return createPrivate(path, func(file *os.File) error {
+		_, err := file.Write(data)
+		return errors.Join(err, file.Chown(a.UID, a.GID), file.Chmod(a.Mode))
+	}, SyncDirIfSupported)
+}
+
+func createPrivate(path string, write func(*os.File) error, syncDir func(string) error) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".tmp-*")
 	if failed, ok := errors.AsType[*os.PathError](err); ok {
 		failed.Path = filepath.Dir(path) // the temporary name means nothing to users

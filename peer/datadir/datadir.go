@@ -71,6 +71,18 @@ func Open(root string) (*Dir, error) {
 	return d, nil
 }
 
+// HasPeer reports whether a peer has run in a data directory. It looks for files that every release
+// creates, because an operator may prepare folders, links, keys and identities beforehand. A file
+// that cannot be checked counts as present.
+func HasPeer(root string) bool {
+	for _, name := range []string{"cluster/log/meta", "ipfs/underlay-pins/LOCK"} {
+		if _, err := os.Stat(filepath.Join(root, name)); !errors.Is(err, fs.ErrNotExist) {
+			return true
+		}
+	}
+	return false
+}
+
 // Paths returns a data directory only for the paths of its files. It holds no lock.
 func Paths(root string) *Dir { return &Dir{root: root} }
 
@@ -81,6 +93,7 @@ func (d *Dir) identityCopy() string {
 	return filepath.Join(d.root, "cluster", "identity.copy.json")
 }
 func (d *Dir) SecretFile() string { return filepath.Join(d.root, "cluster", "secret") }
+func (d *Dir) SwarmKey() string   { return filepath.Join(d.root, "ipfs", "swarm.key") }
 func (d *Dir) Secrets() string    { return filepath.Join(d.root, "cluster", "secrets.json") }
 func (d *Dir) Genesis() string    { return filepath.Join(d.root, "cluster", "genesis.json") }
 func (d *Dir) Settings() string   { return filepath.Join(d.root, "cluster", "settings.json") }

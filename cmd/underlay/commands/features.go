@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/cmd/underlay/setup"
 	"github.com/underlay/underlay/feature/accounts/accountscli"
 	"github.com/underlay/underlay/feature/backups/backupscli"
 	"github.com/underlay/underlay/feature/mirrors/mirrorscli"
@@ -39,7 +40,8 @@ func features() []cli.Feature {
 func All() []cli.Feature { return append(features(), cli.Feature{AddCommands: addCoreCommands}) }
 
 func addCoreCommands(root *cobra.Command, g *cli.Globals) {
-	cli.AddEveryday(root, cli.GroupRun, statusCommand(g), peersCommand(g), copiesCommand(g))
+	cli.AddEveryday(root, cli.GroupRun, setup.InitCommand(g), setup.JoinCommand(g), statusCommand(g),
+		peersCommand(g), copiesCommand(g))
 	cli.AddToGroup(root, cli.GroupRun, balanceCommand(g), secretCommand(g), upgradeCommand(g),
 		kubernetesCommand(g))
 	cli.AddEveryday(root, cli.GroupStore, addCommand(g), lsCommand(g), getCommand(g), catCommand(g),

@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/cmd/underlay/setup"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/reach"
 )
@@ -23,12 +24,12 @@ import (
 func peersCommand(g *cli.Globals) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "peers",
-		Short: "List, add, drain and remove members of the cluster",
+		Short: "List, invite, drain and remove members of the cluster",
 	}, g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
-	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g),
-		peersLeadCommand(g), peersBootstrapCommand(g))
+	}, listPeers), setup.InviteCommand(g), peersAddCommand(g), peersDrainCommand(g),
+		peersRemoveCommand(g), peersLeadCommand(g), peersBootstrapCommand(g))
 }
 
 func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
@@ -120,8 +121,8 @@ func peersAddCommand(g *cli.Globals) *cobra.Command {
 	return g.WriteCommand(&cobra.Command{
 		Use:   "add ID",
 		Short: "Readmit a removed peer",
-		Long: "Readmit a removed peer. New peers need no permission: they join by themselves when they " +
-			"have the cluster's secret and the address of a member.",
+		Long: "Readmit a removed peer. A new host needs \"underlay peers invite\" instead, or just " +
+			"the cluster's secret and the address of a member.",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		if _, err := peer.Decode(args[0]); err != nil {
 			return cli.Usagef("%q is not a peer ID", args[0])

@@ -95,6 +95,20 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 	return s, s.use(r)
 }
 
+// Known returns the secrets that a peer has saved in Options.File, the one in use first. The peer may
+// be running.
+func Known(file string) ([][]byte, error) {
+	var r ring
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if json.Unmarshal(raw, &r) != nil || len(r.Secrets) == 0 {
+		return nil, fmt.Errorf("%s is damaged; the peer repairs it when it starts", file)
+	}
+	return r.Secrets, nil
+}
+
 // use saves a ring and starts using it.
 func (s *Secrets) use(r ring) error {
 	next := &activeRing{ring: r}

@@ -1,0 +1,223 @@
+package setup
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/gatewayconf"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+// The default certificate authority.
+const (
+	letsEncrypt      = "https://acme-v02.api.letsencrypt.org/directory"
+	letsEncryptTerms = "https://letsencrypt.org/repository/"
+)
+
+const settingsAreFlags = "Every other setting is a flag too, and is written to the file; " +
+	"\"underlay config --help\" lists them."
+
+// initOptions are the flags of init.
+type initOptions struct {
+	domain      string
+	peers       []string
+	acceptTerms bool
+	settings    config.Config
+}
+
+// InitCommand returns "underlay init".
+func InitCommand(g *cli.Globals) *cobra.Command {
+	var o initOptions
+	cmd := &cobra.Command{
+		Use:        "init",
+		SuggestFor: []string{"setup", "install"},
+		Short:      "Set up this host as the first of a new cluster",
+		Long: "Set up this host as the first of a new cluster. The command writes the settings, the " +
+			"cluster's secret and an admin token, and starts the service. It asks about the public " +
+			"network and the certificate authority's terms, unless flags answer that. It replaces no " +
+			"secret and no setting, so you can repeat it.\n\nWith --peers it prints a ticket for " +
+			"\"underlay join\" on the other hosts. " + ticketWarning + "\n\n" + returnsByJoin,
+		Example: "  sudo underlay init\n  sudo underlay init --domain ipfs.example.org\n" +
+			"  sudo underlay init --peers 10.0.0.1,10.0.0.2,10.0.0.3 --public-network=false",
+	}
+	file := addConfigFlag(cmd)
+	config.BindFlags(cmd.Flags())
+	cmd.Flags().StringVar(&o.domain, "domain", "", "serve the gateway and the APIs over HTTPS at this "+
+		"`name`; it must lead to ports 80 and 443 of this host")
+	cmd.Flags().StringSliceVar(&o.peers, "peers", nil, "all `hosts` of the new cluster, including "+
+		"this one")
+	cmd.Flags().BoolVar(&o.acceptTerms, "accept-terms", false, "accept the terms of Let's Encrypt, "+
+		"for --domain")
+	cli.SetMainFlags(cmd, settingsAreFlags, "domain", "peers", "public-network", "accept-terms",
+		"gateway-acme-email", "config")
+	return g.LocalCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) (err error) {
+		if err := o.read(cmd); err != nil {
+			return err
+		}
+		return withHost(ctx, s, *file, func(h *host) error { return initHost(ctx, s, h, o) })
+	})
+}
+
+// read checks the flags, and reads the settings among them.
+func (o *initOptions) read(cmd *cobra.Command) (err error) {
+	isHost := false
+	o.domain, isHost = parse.Host(o.domain)
+	switch {
+	case cmd.Flags().Changed("domain") && !isHost:
+		return cli.Usagef("--domain must be a host name such as ipfs.example.org, without https://")
+	case cmd.Flags().Changed("peers") && len(o.peers) == 0:
+		return cli.Usagef("--peers is empty; is a variable of the shell not set?")
+	case o.acceptTerms && o.domain == "":
+		return cli.Usagef("--accept-terms needs --domain")
+	}
+	o.settings, err = readFlags(cmd)
+	return err
+}
+
+func readFlags(cmd *cobra.Command) (config.Config, error) {
+	c, err := config.ReadFlags(cmd.Flags())
+	if err != nil {
+		return c, cli.Usagef("invalid settings:\n%w", err)
+	}
+	return c, nil
+}
+
+func initHost(ctx context.Context, s *cli.Session, h *host, o initOptions) error {
+	p := newPlan(h)
+	p.takeFlags(o.settings)
+	p.takePeers(o.peers)
+	if o.domain != "" {
+		p.takeDomain(o.domain)
+	}
+	if !h.isSetUp() {
+		p.takeDefaults()
+		p.completeFirst()
+	}
+	secret := p.takeSecrets(ctx)
+	if err := p.refusal(); err != nil {
+		return err
+	}
+	if err := p.ask(ctx, newAsker(s), o); err != nil {
+		return err
+	}
+	if err := p.applyAndStart(ctx, s); err != nil {
+		return err
+	}
+	r := p.observe(ctx)
+	r.founded = true
+	if len(p.now.Cluster.Peers) > 0 && (len(o.peers) > 0 || !r.Ready) {
+		t, _, err := newTicket(p.now, secret)
+		if err != nil {
+			return err
+		}
+		r.Ticket = t.encode()
+	}
+	return r.print(ctx, s, p)
+}
+
+// takePeers requires the hosts of --peers. A host that is set up may list more by now.
+func (p *plan) takePeers(hosts []string) {
+	want := p.now
+	want.Cluster.Peers = nil
+	for _, host := range hosts {
+		entry := withPort(strings.TrimSpace(host), portOf(p.now.Cluster.Listen))
+		want.Cluster.Peers = append(want.Cluster.Peers, entry)
+	}
+	switch have := p.now.Cluster.Peers; {
+	case slices.Equal(union(have, want.Cluster.Peers...), have):
+	case p.isSetUp():
+		p.conflict("--peers: this host is set up already; add each further host with \"%s\". %s",
+			p.command("peers invite HOST"), p.startOver())
+	default:
+		p.require("cluster.peers", want, "--peers")
+	}
+}
+
+// takeDomain turns HTTPS on. The certificate authority is a question of its own.
+func (p *plan) takeDomain(domain string) {
+	want := p.now
+	want.Gateway.PublicURL = weburl.URL("https://" + domain)
+	if p.isSetUp() && p.now.Agrees(want, "gateway.public_url") && p.now.Gateway.TLSListen != "" {
+		return
+	}
+	want.Gateway.Listen, want.Gateway.TLSListen = "0.0.0.0:80", "0.0.0.0:443"
+	want.API.TLSAutomatic = true
+	p.suggest(want, "gateway.listen", "gateway.tls_listen")
+	p.require("gateway.public_url", want, "--domain")
+	if p.now.API.TLSCert == "" {
+		p.suggest(want, "api.tls_automatic")
+	}
+}
+
+// takeDefaults opens the APIs, which takeSecrets gives a credential, and limits the gateway.
+func (p *plan) takeDefaults() {
+	want := packageValues()
+	want.Gateway.WithoutKey = gatewayconf.Pins
+	want.API.Listen, want.S3.Listen = "0.0.0.0:9095", "0.0.0.0:9098"
+	p.suggest(want, "gateway.without_key", "api.listen", "s3.listen", "s3.buckets")
+}
+
+// takeSecrets generates the secrets that are missing, and returns the cluster's secret in use.
+func (p *plan) takeSecrets(ctx context.Context) []byte {
+	if !p.isSetUp() || p.now.API.AdminTokenFile != "" {
+		p.suggestFile(adminTokenFile(), newSecret())
+	}
+	known, _ := knownSecrets(p.now.DataDir) // checkData reports the error
+	if len(known) > 0 {
+		p.checkData(p.suggestFile(secretFile(), known[0]), false)
+		return known[0]
+	}
+	fresh := newSecret()
+	secret := p.suggestFile(secretFile(), fresh)
+	p.checkData(secret, false)
+	if !slices.Equal(secret, fresh) || len(p.conflicts) > 0 || len(p.now.Cluster.Peers) == 0 {
+		return secret
+	}
+	// With a new secret this host could not be in the cluster of the others.
+	if p.isSetUp() {
+		p.conflict("this host has lost the secret of its cluster. %s", returnsByJoin)
+	} else if open, _ := otherHosts(ctx, p.now.Cluster); len(open) > 0 {
+		p.conflict("a peer runs at %s already, and init is only for the first host of a new cluster. %s",
+			strings.Join(open, ", "), returnsByJoin)
+	}
+	return secret
+}
+
+// ask asks the questions that neither flags nor settings have answered.
+func (p *plan) ask(ctx context.Context, a asker, o initOptions) (err error) {
+	want := p.now
+	if !p.isSetUp() && !p.now.IsSet("public_network") {
+		want.PublicNetwork, err = a.yes(ctx, "In the public IPFS network, anybody can find and fetch "+
+			"the cluster's content, except that of private buckets, and the cluster can pin the "+
+			"content of others. Outside it, only the gateway and the APIs give out content.",
+			"Join the public IPFS network?", "--public-network=true or --public-network=false")
+		if err != nil {
+			return err
+		}
+		p.suggest(want, "public_network")
+	}
+	if o.domain == "" || p.now.Gateway.ACMEDirectory != "" {
+		return nil
+	}
+	if !o.acceptTerms {
+		accepted, err := a.yes(ctx, "The certificate for "+o.domain+" comes from Let's Encrypt, and "+
+			"appears in public logs. Its terms are at "+letsEncryptTerms, "Accept the terms?",
+			"--accept-terms, or name another authority with --gateway-acme-directory")
+		if err != nil {
+			return err
+		}
+		if !accepted {
+			return cli.Usagef("nothing was changed; leave out --domain, or name another authority with " +
+				"--gateway-acme-directory")
+		}
+	}
+	want.Gateway.ACMEDirectory = letsEncrypt
+	p.require("gateway.acme_directory", want, "--domain")
+	return nil
+}

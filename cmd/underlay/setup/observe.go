@@ -1,0 +1,112 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// readyTimeout bounds the wait until a started peer takes part in its cluster.
+	readyTimeout = time.Minute
+	// certificateTimeout bounds the wait for the first certificate.
+	certificateTimeout = 30 * time.Second
+	callTimeout        = 5 * time.Second
+	pollInterval       = 200 * time.Millisecond
+)
+
+var errNotRunning = errors.New("the peer is not running")
+
+// observe waits until the peer takes part in its cluster, if it can do so now, and reports its state.
+func (p *plan) observe(ctx context.Context) report {
+	var r report
+	c := p.now.Cluster
+	if c.BootstrapExpect == 0 { // all hosts of the list found the cluster together
+		_, r.Missing = otherHosts(ctx, c)
+	}
+	for end := time.Now().Add(readyTimeout); ; {
+		r.Members, r.fault = p.countMembers(ctx)
+		r.Running, r.Ready = !errors.Is(r.fault, errNotRunning), r.fault == nil
+		switch {
+		case r.Ready:
+			r.Missing, r.Certificate = nil, p.awaitCertificate(ctx)
+			return r
+		case !r.Running && !p.service, r.Running && len(r.Missing) > 0:
+			r.fault = nil // the operator has a further step to take
+			return r
+		case !r.Running && !serviceRuns(ctx):
+			r.fault = serviceFailure(ctx)
+			return r
+		case time.Now().After(end) || !syncs.Sleep(ctx, pollInterval):
+			r.fault = fmt.Errorf("the peer runs, but is not in its cluster yet, and keeps trying: %w\n"+
+				"The hosts must reach each other on TCP ports %s and 4001", r.fault, portOf(c.Listen))
+			return r
+		}
+	}
+}
+
+// connect returns a client of the running peer.
+func (p *plan) connect() (*client.Client, error) {
+	getenv := p.getenv
+	if p.uid != -1 {
+		getenv = func(name string) (string, bool) { return runtimeDir, name == "XDG_RUNTIME_DIR" }
+	}
+	running := runfile.Find(runfile.Dirs(getenv))
+	i := slices.IndexFunc(running, func(r runfile.Peer) bool { return r.DataDir == p.now.DataDir })
+	if i < 0 {
+		return nil, errNotRunning
+	}
+	token := string(p.now.API.AdminToken)
+	if token == "" {
+		token = running[i].Token()
+	}
+	return client.New(client.Options{URL: running[i].API, Token: token,
+		TLS: client.TLS{Own: running[i].CertFile}})
+}
+
+// countMembers returns the number of members, or why the peer does not take part in its cluster.
+func (p *plan) countMembers(ctx context.Context) (int, error) {
+	peer, err := p.connect()
+	if err != nil {
+		return 0, err
+	}
+	defer peer.Close()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := peer.Health(ctx); err != nil {
+		return 0, err
+	}
+	id, _ := peer.ID(ctx) // without a credential, their number stays unknown
+	return len(id.ClusterPeers), nil
+}
+
+// awaitCertificate waits until the first order for the gateway's host has ended. It returns nil if
+// the peer orders none, or does not tell.
+func (p *plan) awaitCertificate(ctx context.Context) (found *api.HostCertificate) {
+	host := domainOf(p.now)
+	peer, err := p.connect()
+	if host == "" || err != nil {
+		return nil
+	}
+	defer peer.Close()
+	ctx, cancel := context.WithTimeout(ctx, certificateTimeout)
+	defer cancel()
+	for {
+		all, _ := peer.Certificates(ctx) // the next round asks again
+		for _, c := range all {
+			if c.Host == host {
+				found = &c
+			}
+		}
+		if found != nil && (found.Error != "" || !found.End.IsZero()) || !syncs.Sleep(ctx, pollInterval) {
+			return found
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package setup
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/textfile"
+)
+
+// await returns the result of read, or the error of ctx. After that error, read goes on until the
+// process exits.
+func await(ctx context.Context, read func() (string, error)) (string, error) {
+	type result struct {
+		text string
+		err  error
+	}
+	done := make(chan result, 1)
+	go func() {
+		text, err := read()
+		done <- result{text, err}
+	}()
+	select {
+	case <-ctx.Done():
+		return "", ctx.Err()
+	case r := <-done:
+		return r.text, r.err
+	}
+}
+
+// terminal returns standard input, if it is a terminal.
+func terminal(s *cli.Session) (in *os.File, ok bool) {
+	in, ok = s.Stdin.(*os.File)
+	return in, ok && cli.IsTerminal(in)
+}
+
+// asker asks questions on standard error.
+type asker struct {
+	s  *cli.Session
+	in *bufio.Reader
+}
+
+func newAsker(s *cli.Session) asker { return asker{s, bufio.NewReader(s.Stdin)} }
+
+// yes returns the answer to a question, which has no default. flags names the other way to answer.
+func (a asker) yes(ctx context.Context, explanation, question, flags string) (bool, error) {
+	_, interactive := terminal(a.s)
+	fmt.Fprintln(a.s.Stderr, cli.Wrap(explanation, reportWidth))
+	for {
+		fmt.Fprint(a.s.Stderr, question+" [y/n] ")
+		line, err := await(ctx, func() (string, error) { return a.in.ReadString('\n') })
+		if !interactive || err != nil {
+			fmt.Fprintln(a.s.Stderr)
+		}
+		switch answer := strings.ToLower(strings.TrimSpace(line)); {
+		case ctx.Err() != nil:
+			return false, ctx.Err()
+		case answer == "y", answer == "yes", answer == "n", answer == "no":
+			fmt.Fprintln(a.s.Stderr)
+			return answer[0] == 'y', nil
+		case !interactive || err != nil:
+			return false, cli.Usagef("no answer, and nothing was changed; answer with %s", flags)
+		}
+	}
+}
+
+// readTicket returns the text of a file. Without one it reads standard input, with a prompt if that
+// is a terminal.
+func readTicket(ctx context.Context, s *cli.Session, file string) (string, error) {
+	in, interactive := terminal(s)
+	switch {
+	case strings.Contains(file, ticketPrefix):
+		return "", cli.Usagef("other users can see a command line, so the ticket is not accepted " +
+			"there; paste it at the prompt, or name its file")
+	case file != "" && file != "-":
+		text, err := textfile.Read(file)
+		if err != nil {
+			return "", cli.Usagef("read the ticket: %w", err)
+		}
+		return string(text), nil
+	case !interactive:
+		return await(ctx, func() (string, error) {
+			text, err := io.ReadAll(io.LimitReader(s.Stdin, maxTicket))
+			return string(textfile.ToUTF8(text)), err
+		})
+	}
+	// A terminal in its usual mode shows the ticket, and cuts a line at 4,095 bytes.
+	usual, err := term.MakeRaw(int(in.Fd()))
+	if err != nil {
+		return "", fmt.Errorf("hide the ticket: %w; name its file instead", err)
+	}
+	fmt.Fprint(s.Stderr, "Paste the ticket, and press Enter. It is not shown: ")
+	text, err := await(ctx, func() (string, error) { return readPasted(bufio.NewReader(in)) })
+	err = errors.Join(err, term.Restore(int(in.Fd()), usual))
+	fmt.Fprintln(s.Stderr)
+	return text, err
+}
+
+// readPasted reads from a raw terminal until a line ends that has some text. It takes the lines that
+// have arrived with that one too, because a shell would otherwise run them.
+func readPasted(in *bufio.Reader) (string, error) {
+	const ctrlC, ctrlD = 3, 4
+	var text []byte
+	for len(text) < maxTicket {
+		switch b, err := in.ReadByte(); {
+		case b == ctrlC:
+			return "", context.Canceled
+		case b == ctrlD, errors.Is(err, io.EOF):
+			return string(text), nil
+		case err != nil:
+			return "", err
+		case (b == '\r' || b == '\n') && in.Buffered() == 0 && len(text) > 0:
+			return string(text), nil
+		case len(text) > 0 || b > ' ':
+			text = append(text, b)
+		}
+	}
+	return string(text), nil
+}
