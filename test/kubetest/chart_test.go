@@ -16,7 +16,7 @@ func TestChart(t *testing.T) {
 	r := newRelease(t, 3)
 	r.install()
 	r.unnoticed("delete the leader's pod", r.deleteLeader)
-	r.disturb("delete all pods", func() { r.run("kubectl delete pods --all") })
+	r.disturb("delete all pods", func() { r.Run("kubectl delete pods --all") })
 	r.unnoticed("lose a volume", r.loseVolume)
 	r.disturb("reinstall on the old volumes", r.reinstall)
 	r.unnoticed("rolling upgrade", r.upgrade)
@@ -38,27 +38,27 @@ func TestChart(t *testing.T) {
 
 func (r *release) install() {
 	r.page.Skip("images.sh has built the image, and there is no registry", "docker build")
-	r.run("for node in /run/kubernetes/node-?.sock; do ctr -a $node -n k8s.io images tag " +
+	r.Run("for node in /run/kubernetes/node-?.sock; do ctr -a $node -n k8s.io images tag " +
 		builtImage + " " + registry + "/underlay:{1,2}; done")
 
-	notes := docs.ParsePage(r.t, "NOTES.txt", r.run("helm install underlay deploy/kubernetes"))
-	r.run(notes.Take("rollout status"))
-	r.writer.token = r.run(notes.Take("admin-token"))
-	defer r.background(notes.Take("port-forward"))()
-	r.await("curl -fsSL -u :"+r.writer.token+" http://127.0.0.1:9095/ui/", "underlay-2")
-	r.prints(notes.Take("underlay add"), "Hello")
+	notes := docs.ParsePage(r.T, "NOTES.txt", r.Run("helm install underlay deploy/kubernetes"))
+	r.Run(notes.Take("rollout status"))
+	r.writer.token = r.Run(notes.Take("admin-token"))
+	defer r.Background(notes.Take("port-forward"))()
+	r.Await("curl -fsSL -u :"+r.writer.token+" http://127.0.0.1:9095/ui/", "underlay-2")
+	r.Prints(notes.Take("underlay add"), "Hello")
 
 	r.follow("underlay status")
 	r.follow("for key in")
-	r.prints(r.page.Take("TOKEN=")+"\n"+r.page.Take("api/v0/add"), "Hello")
-	r.fails("curl -fsS "+apiURL+"/pins", "401")
-	r.fails("curl -fsS -X POST "+rpcURL+"/api/v0/id", "401")
-	r.run("for port in 8080 9094 9097 9098; do curl -fsS underlay-api.default.svc:$port/readyz; done")
-	r.prints(r.overview(`[.peers[].tags | .zone + " " + .node] | sort`),
+	r.Prints(r.page.Take("TOKEN=")+"\n"+r.page.Take("api/v0/add"), "Hello")
+	r.Fails("curl -fsS "+apiURL+"/pins", "401")
+	r.Fails("curl -fsS -X POST "+rpcURL+"/api/v0/id", "401")
+	r.Run("for port in 8080 9094 9097 9098; do curl -fsS underlay-api.default.svc:$port/readyz; done")
+	r.Prints(r.overview(`[.peers[].tags | .zone + " " + .node] | sort`),
 		`["a node-a","b node-b","c node-c"]`)
 	// The Secret's annotation makes a forced sync of Argo CD use the second form.
 	for _, apply := range []string{"apply", "apply --server-side --force-conflicts"} {
-		r.fails("helm template underlay deploy/kubernetes -s templates/secret.yaml | kubectl "+apply+
+		r.Fails("helm template underlay deploy/kubernetes -s templates/secret.yaml | kubectl "+apply+
 			" -f -", "immutable")
 	}
 }
@@ -66,19 +66,19 @@ func (r *release) install() {
 func (r *release) deleteLeader() {
 	o := r.awaitWhole()
 	leader, _ := o.Peer(o.Leader)
-	r.run("kubectl delete pod " + leader.Name)
+	r.Run("kubectl delete pod " + leader.Name)
 }
 
 func (r *release) loseVolume() {
 	const id = "kubectl exec underlay-1 -- underlay id --quiet"
-	before := r.run(id)
+	before := r.Run(id)
 	r.follow("pvc/data-underlay-1")
-	r.await("kubectl get pod underlay-1", "1/1")
+	r.Await("kubectl get pod underlay-1", "1/1")
 	// A ready pod lets Kubernetes stop the next one.
-	r.prints("kubectl exec underlay-1 -- underlay health --json | "+
+	r.Prints("kubectl exec underlay-1 -- underlay health --json | "+
 		"jq -c '.consensus | [.voter, .caution]'", "[true,null]")
-	if r.run(id) == before {
-		r.t.Fatal("the peer has kept its volume")
+	if r.Run(id) == before {
+		r.T.Fatal("the peer has kept its volume")
 	}
 }
 
@@ -89,65 +89,65 @@ func (r *release) reinstall() {
 
 func (r *release) upgrade() {
 	r.follow("image.tag=2")
-	r.prints("kubectl get pods -o jsonpath='{.items[*].spec.containers[0].image}'",
+	r.Prints("kubectl get pods -o jsonpath='{.items[*].spec.containers[0].image}'",
 		strings.TrimSpace(strings.Repeat(registry+"/underlay:2 ", 3)))
-	r.prints("kubectl logs underlay-0 | jq -rs '.[0].level'", "INFO")
-	r.prints("kubectl exec underlay-0 -- cat /var/lib/underlay/cluster/secret",
-		r.run("cat ~/underlay-secret"))
+	r.Prints("kubectl logs underlay-0 | jq -rs '.[0].level'", "INFO")
+	r.Prints("kubectl exec underlay-0 -- cat /var/lib/underlay/cluster/secret",
+		r.Run("cat ~/underlay-secret"))
 }
 
 func (r *release) wrongSetting() {
 	before := r.field("underlay-1", ".metadata.uid")
-	r.run(change + "--set settings.log.levle=debug")
-	r.await("kubectl logs --previous underlay-2", "log.levle: unknown setting")
+	r.Run(change + "--set settings.log.levle=debug")
+	r.Await("kubectl logs --previous underlay-2", "log.levle: unknown setting")
 	if r.field("underlay-1", ".metadata.uid}{.metadata.deletionTimestamp") != before {
-		r.t.Fatal("the update went on after a broken pod")
+		r.T.Fatal("the update went on after a broken pod")
 	}
-	r.run(change + "--set settings.log.levle=null")
+	r.Run(change + "--set settings.log.levle=null")
 }
 
 // updateWithoutMargin keeps the first pod down, because its volume cannot leave its zone. Neither
 // an eviction nor an update may stop another peer meanwhile.
 func (r *release) updateWithoutMargin() {
 	first, second := r.field("underlay-0", ".spec.nodeName"), r.field("underlay-1", ".spec.nodeName")
-	r.run("kubectl drain " + first)
-	r.run(change + "--set swarm.enabled=true,swarm.domain=peers.test " +
+	r.Run("kubectl drain " + first)
+	r.Run(change + "--set swarm.enabled=true,swarm.domain=peers.test " +
 		"--set ingress.enabled=true,ingress.hosts={gateway.test}")
-	r.await("kubectl get pod underlay-2", "Terminating")
+	r.Await("kubectl get pod underlay-2", "Terminating")
 	// This takes longer than the stop of a peer.
-	r.fails("kubectl drain --timeout 25s "+second, "disruption budget")
-	r.prints("kubectl exec underlay-2 -- sh -c 'echo ${UNDERLAY_IPFS:-old pod}'", "old pod")
-	r.run("kubectl uncordon " + first + " " + second)
+	r.Fails("kubectl drain --timeout 25s "+second, "disruption budget")
+	r.Prints("kubectl exec underlay-2 -- sh -c 'echo ${UNDERLAY_IPFS:-old pod}'", "old pod")
+	r.Run("kubectl uncordon " + first + " " + second)
 	r.awaitWhole()
 
-	r.await("kubectl exec underlay-1 -- underlay id --json", "/dns/underlay-1.peers.test/tcp/4001")
-	r.await(`exec 3<>/dev/tcp/underlay-1-swarm.default.svc/4001
+	r.Await("kubectl exec underlay-1 -- underlay id --json", "/dns/underlay-1.peers.test/tcp/4001")
+	r.Await(`exec 3<>/dev/tcp/underlay-1-swarm.default.svc/4001
 		printf '\x13/multistream/1.0.0\n' >&3
 		head -c 20 <&3`, "multistream")
 }
 
 func (r *release) forceUpdate() {
 	first := r.field("underlay-0", ".spec.nodeName")
-	r.run("kubectl drain " + first)
+	r.Run("kubectl drain " + first)
 	// No cloud gives the balancers an address, for which Helm would wait in the later steps.
-	r.run(change + "--set swarm.enabled=false")
-	r.await("kubectl exec underlay-2 -- sh -c 'cat /proc/[0-9]*/cmdline'", "stopping")
+	r.Run(change + "--set swarm.enabled=false")
+	r.Await("kubectl exec underlay-2 -- sh -c 'cat /proc/[0-9]*/cmdline'", "stopping")
 	r.follow("kill 1")
-	r.await("kubectl exec underlay-2 -- sh -c 'echo ${UNDERLAY_IPFS:-new pod}'", "new pod")
-	r.run("kubectl uncordon " + first)
+	r.Await("kubectl exec underlay-2 -- sh -c 'echo ${UNDERLAY_IPFS:-new pod}'", "new pod")
+	r.Run("kubectl uncordon " + first)
 }
 
 // scale runs a script that changes the number of peers.
 func (r *release) scale(peers int, script string) {
 	r.peers = peers
-	r.run(script)
+	r.Run(script)
 }
 
 func (r *release) grow() {
 	before := r.awaitWhole().Room.Size
 	r.scale(5, r.page.Take("peers=5"))
 	if after := r.awaitWhole().Room.Size; after <= before {
-		r.t.Errorf("got room for %d bytes, want more than %d", after, before)
+		r.T.Errorf("got room for %d bytes, want more than %d", after, before)
 	}
 }
 
@@ -155,45 +155,45 @@ func (r *release) grow() {
 // hand it over. They must keep serving it. The file stays on them for the next step.
 func (r *release) cancelScaleDown() {
 	o := r.awaitWhole()
-	r.run("head -c 20M /dev/urandom >~/large")
-	r.run(fmt.Sprintf("curl -fsS -u :%s -F file=@$HOME/large "+
+	r.Run("head -c 20M /dev/urandom >~/large")
+	r.Run(fmt.Sprintf("curl -fsS -u :%s -F file=@$HOME/large "+
 		"'%s/add?name=large&user-allocations=%s,%s'",
 		r.writer.token, apiURL, o.Peers[3].ID, o.Peers[4].ID))
-	r.run(underlay + "balance --drain-rate 1KiB")
-	r.run("kubectl scale statefulset underlay --replicas 3")
-	r.fails("kubectl wait --for delete --timeout 30s pod/underlay-4", "timed out")
-	r.prints(r.overview("[.peers[] | .draining and .error == null]"),
+	r.Run(underlay + "balance --drain-rate 1KiB")
+	r.Run("kubectl scale statefulset underlay --replicas 3")
+	r.Fails("kubectl wait --for delete --timeout 30s pod/underlay-4", "timed out")
+	r.Prints(r.overview("[.peers[] | .draining and .error == null]"),
 		"[false,false,false,true,true]")
-	r.run(underlay + "cat large | cmp ~/large")
-	r.run("kubectl scale statefulset underlay --replicas 5")
+	r.Run(underlay + "cat large | cmp ~/large")
+	r.Run("kubectl scale statefulset underlay --replicas 5")
 	r.awaitWhole()
-	r.run(underlay + "balance --drain-rate 0")
+	r.Run(underlay + "balance --drain-rate 0")
 }
 
 // backUpAndRestore runs without the writer, because a backup is missing later writes.
 func (r *release) backUpAndRestore() {
-	store := testkit.StartMinIOAt(r.t, os.Getenv("KUBETEST_ADDRESS")+":9000")
-	store.CreateLockedBucket(r.t, "backups")
+	store := testkit.StartMinIOAt(r.T, os.Getenv("KUBETEST_ADDRESS")+":9000")
+	store.CreateLockedBucket(r.T, "backups")
 	r.follow("underlay backup", "KEY", store.Key, "SECRET", store.Secret, "BUCKET", "backups",
 		"https://s3.example.org", store.Endpoint)
 	r.follow("helm uninstall")
 	r.follow("kubectl delete pvc,secret")
-	r.prints("kubectl get pods,pvc,secrets -o name", "secret/bucket")
+	r.Prints("kubectl get pods,pvc,secrets -o name", "secret/bucket")
 	r.follow("underlay restore")
-	r.fails(change+"--set existingSecret=", "a new secret would replace")
+	r.Fails(change+"--set existingSecret=", "a new secret would replace")
 	r.awaitWhole()
 	r.checkContent()
-	r.run(underlay + "cat large | cmp ~/large")
+	r.Run(underlay + "cat large | cmp ~/large")
 }
 
 // loseMajority runs without the writer, because the survivor may be missing the latest changes.
 func (r *release) loseMajority() {
-	r.run(underlay + "copies all")
-	r.await(r.overview(".may_lose.content"), "2")
-	r.run("kubectl delete pvc/data-underlay-{1,2} pod/underlay-{1,2}")
-	r.await("kubectl exec underlay-1 -- underlay health 2>&1 || true", "recover-majority")
+	r.Run(underlay + "copies all")
+	r.Await(r.overview(".may_lose.content"), "2")
+	r.Run("kubectl delete pvc/data-underlay-{1,2} pod/underlay-{1,2}")
+	r.Await("kubectl exec underlay-1 -- underlay health 2>&1 || true", "recover-majority")
 	if err := r.writer.read(r.writer.files[0]); err != nil {
-		r.t.Errorf("the gateway must serve without a majority: %v", err)
+		r.T.Errorf("the gateway must serve without a majority: %v", err)
 	}
 	r.follow("recover-majority")
 	r.awaitWhole()

@@ -19,31 +19,31 @@ const (
 // TestOneNode runs all peers on one tainted node, with a short grace period.
 func TestOneNode(t *testing.T) {
 	r := newRelease(t, 4)
-	r.run("kubectl taint node node-b storage:NoSchedule")
-	defer r.run("kubectl taint node node-b storage-")
-	r.run(`helm install underlay deploy/kubernetes --wait \
+	r.Run("kubectl taint node node-b storage:NoSchedule")
+	defer r.Run("kubectl taint node node-b storage-")
+	r.Run(`helm install underlay deploy/kubernetes --wait \
 		--set peers=4,terminationGracePeriodSeconds=45 \
 		--set-json 'nodeSelector={"kubernetes.io/hostname": "node-b"}' \
 		--set-json 'tolerations=[{"key": "storage", "operator": "Exists"}]'`)
 	r.connect()
-	r.unnoticed("update on one node, to another user", func() { r.run(change + assignedUser) })
-	r.prints("kubectl exec underlay-0 -- id -u", "1000650000")
+	r.unnoticed("update on one node, to another user", func() { r.Run(change + assignedUser) })
+	r.Prints("kubectl exec underlay-0 -- id -u", "1000650000")
 	r.volunteer()
 	r.outlastGracePeriod()
-	r.prints(r.overview(spreadAlerts), "1")
-	r.t.Log(r.run(underlay + "status | grep node-b"))
+	r.Prints(r.overview(spreadAlerts), "1")
+	r.T.Log(r.Run(underlay + "status | grep node-b"))
 }
 
 // volunteer installs a single peer that mirrors one of the cluster's files, and updates it.
 func (r *release) volunteer() {
 	cid := r.writer.files[0].cid
-	notes := docs.ParsePage(r.t, "NOTES.txt", r.run("helm install v deploy/kubernetes --wait "+
+	notes := docs.ParsePage(r.T, "NOTES.txt", r.Run("helm install v deploy/kubernetes --wait "+
 		"--set peers=1,settings.mirror.source="+cid+",settings.fetch.gateways={"+gatewayURL+"}"+
 		assignedUser))
-	r.await(notes.Take("mirrors ls"), "complete")
-	r.run(`helm upgrade v deploy/kubernetes --reset-then-reuse-values --set settings.fetch=null
+	r.Await(notes.Take("mirrors ls"), "complete")
+	r.Run(`helm upgrade v deploy/kubernetes --reset-then-reuse-values --set settings.fetch=null
 		kubectl rollout status statefulset/v-underlay`)
-	r.await("curl -fsS -m 5 v-underlay-gateway.default.svc:8080/ipfs/"+cid+" | sha256sum",
+	r.Await("curl -fsS -m 5 v-underlay-gateway.default.svc:8080/ipfs/"+cid+" | sha256sum",
 		fmt.Sprintf("%x", sha256.Sum256(r.writer.files[0].content())))
 }
 
@@ -52,22 +52,22 @@ func (r *release) volunteer() {
 func (r *release) outlastGracePeriod() {
 	id := r.awaitWhole().Peers[3].ID
 	last := r.overview(".peers[3] | [.draining, .error == null]")
-	r.run(fmt.Sprintf("head -c 20M /dev/urandom >~/large; curl -fsS -u :%s -F file=@$HOME/large "+
+	r.Run(fmt.Sprintf("head -c 20M /dev/urandom >~/large; curl -fsS -u :%s -F file=@$HOME/large "+
 		"'%s/add?name=large&replication-min=1&replication-max=1&user-allocations=%s'",
 		r.writer.token, apiURL, id))
-	r.run(underlay + "balance --drain-rate 1KiB")
-	r.run(change + "--set peers=3")
-	r.await(last, "[true,true]")
-	r.run("kubectl delete serviceaccount underlay")
-	r.run("kubectl wait --for delete --timeout 5m pod/underlay-3")
-	r.prints(last, "[true,false]")
-	r.prints("kubectl get pvc data-underlay-3 -o jsonpath={.status.phase}", "Bound")
+	r.Run(underlay + "balance --drain-rate 1KiB")
+	r.Run(change + "--set peers=3")
+	r.Await(last, "[true,true]")
+	r.Run("kubectl delete serviceaccount underlay")
+	r.Run("kubectl wait --for delete --timeout 5m pod/underlay-3")
+	r.Prints(last, "[true,false]")
+	r.Prints("kubectl get pvc data-underlay-3 -o jsonpath={.status.phase}", "Bound")
 
-	r.run(change + "--set peers=4")
-	r.await(last, "[true,true]")
-	r.await(underlay+"cat large | cmp ~/large", "")
-	r.run(underlay + "pin rm large")
-	r.run(underlay + "peers drain --cancel " + id)
+	r.Run(change + "--set peers=4")
+	r.Await(last, "[true,true]")
+	r.Await(underlay+"cat large | cmp ~/large", "")
+	r.Run(underlay + "pin rm large")
+	r.Run(underlay + "peers drain --cancel " + id)
 	r.awaitWhole()
 	r.checkContent()
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/docs"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/shelltest"
 )
 
 const (
@@ -21,7 +23,7 @@ const (
 
 // release is an installation of the chart, with the page that its operator follows.
 type release struct {
-	shell
+	shelltest.Shell
 	page   *docs.Page
 	writer *writer
 	peers  int // the number that the cluster should have now
@@ -29,13 +31,13 @@ type release struct {
 
 // newRelease prepares the default namespace for an installation, and empties it after the test.
 func newRelease(t *testing.T, peers int) *release {
-	r := &release{shell: newShell(t), page: docs.ReadPage(t, "docs/operate/kubernetes.md"),
+	r := &release{Shell: newShell(t), page: docs.ReadPage(t, "docs/operate/kubernetes.md"),
 		writer: &writer{t: t}, peers: peers}
-	r.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
+	r.Run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(func() {
 		r.explainFailure()
 		// With their service account, the pods see at once that they may stop.
-		r.run(`kubectl delete statefulsets --all
+		r.Run(`kubectl delete statefulsets --all
 			kubectl delete pods --all --now
 			helm list --short | xargs -r helm uninstall
 			kubectl delete pvc,secrets --all
@@ -46,28 +48,28 @@ func newRelease(t *testing.T, peers int) *release {
 
 // connect gives the writer the token of a new installation, and waits for its peers.
 func (r *release) connect() {
-	r.t.Helper()
-	r.writer.token = r.run(r.page.Take("TOKEN=") + "; echo $TOKEN")
+	r.T.Helper()
+	r.writer.token = r.Run(r.page.Take("TOKEN=") + "; echo $TOKEN")
 	r.awaitWhole()
 }
 
 // follow runs the page's first block that contains a text. The pairs of old and new texts fill in
 // its placeholders.
 func (r *release) follow(text string, oldNew ...string) string {
-	r.t.Helper()
-	return r.run(strings.NewReplacer(oldNew...).Replace(r.page.Take(text)))
+	r.T.Helper()
+	return r.Run(strings.NewReplacer(oldNew...).Replace(r.page.Take(text)))
 }
 
 // disturb runs an action under the writer, and then checks all content. It returns the errors of
 // the failed requests.
 func (r *release) disturb(name string, action func()) []error {
-	r.t.Helper()
+	r.T.Helper()
 	began := time.Now()
 	requests, failures := r.writer.during(func() {
 		action()
 		r.awaitWhole()
 	})
-	r.t.Logf("FIGURE %s: %s, %d of %d requests failed", name, time.Since(began).Round(time.Second),
+	r.T.Logf("FIGURE %s: %s, %d of %d requests failed", name, time.Since(began).Round(time.Second),
 		len(failures), requests)
 	r.checkContent()
 	return failures
@@ -75,24 +77,24 @@ func (r *release) disturb(name string, action func()) []error {
 
 // unnoticed is disturb for an action during which no request may fail.
 func (r *release) unnoticed(name string, action func()) {
-	r.t.Helper()
+	r.T.Helper()
 	if failures := r.disturb(name, action); len(failures) > 0 {
-		r.t.Errorf("%s: %v", name, errors.Join(failures[:min(5, len(failures))]...))
+		r.T.Errorf("%s: %v", name, errors.Join(failures[:min(5, len(failures))]...))
 	}
 }
 
 // checkContent reads every acknowledged file, and checks that it is pinned. It collects the garbage
 // first, so that no cache hides a lost copy.
 func (r *release) checkContent() {
-	r.t.Helper()
-	r.run(underlay + "gc --quiet")
-	pins := r.run(underlay + "pin ls --quiet")
+	r.T.Helper()
+	r.Run(underlay + "gc --quiet")
+	pins := r.Run(underlay + "pin ls --quiet")
 	for _, f := range r.writer.files {
 		if err := r.writer.read(f); err != nil {
-			r.t.Fatalf("file %d: %v", f.number, err)
+			r.T.Fatalf("file %d: %v", f.number, err)
 		}
 		if !strings.Contains(pins, f.cid) {
-			r.t.Fatalf("file %d, %s, is not pinned", f.number, f.cid)
+			r.T.Fatalf("file %d, %s, is not pinned", f.number, f.cid)
 		}
 	}
 }
@@ -100,14 +102,14 @@ func (r *release) checkContent() {
 // awaitWhole waits until all pods are ready, all are voters of one cluster with a leader, and no
 // copy is missing.
 func (r *release) awaitWhole() (o api.Overview) {
-	r.t.Helper()
-	r.await(`kubectl get statefulset underlay -o json | jq -c '[.metadata.generation -
+	r.T.Helper()
+	r.Await(`kubectl get statefulset underlay -o json | jq -c '[.metadata.generation -
 		.status.observedGeneration, (.status | .replicas, .readyReplicas, .updatedReplicas)]'`,
 		fmt.Sprintf("[0,%d,%[1]d,%[1]d]", r.peers))
 	// After an installation, DNS may still have the address of an earlier service, or none.
-	r.await("curl -fsS -m 5 "+gatewayURL+"/readyz", "ok")
-	itest.Eventually(r.t, waitTimeout, func() error {
-		answer, err := r.try(r.overview("."))
+	r.Await("curl -fsS -m 5 "+gatewayURL+"/readyz", "ok")
+	itest.Eventually(r.T, shelltest.Timeout, func() error {
+		answer, err := r.Try(r.overview("."))
 		if err != nil {
 			return err
 		}
@@ -136,19 +138,28 @@ func (r *release) overview(filter string) string {
 
 // field returns a field of a pod, such as .spec.nodeName.
 func (r *release) field(pod, path string) string {
-	r.t.Helper()
-	return r.run("kubectl get pod " + pod + " -o jsonpath='{" + path + "}'")
+	r.T.Helper()
+	return r.Run("kubectl get pod " + pod + " -o jsonpath='{" + path + "}'")
 }
 
 // explainFailure logs the state of the pods if the test has failed.
 func (r *release) explainFailure() {
-	if !r.t.Failed() {
+	if !r.T.Failed() {
 		return
 	}
 	for _, script := range []string{"kubectl get pods -o wide", underlay + "status",
 		"kubectl events --types Warning | tail -n 30",
 		"kubectl logs --prefix --tail 30 -l app.kubernetes.io/name=underlay"} {
-		out, err := r.try(script)
-		r.t.Log(out, err)
+		out, err := r.Try(script)
+		r.T.Log(out, err)
 	}
+}
+
+// newShell skips the test outside cluster.sh, where kubectl might reach somebody's real cluster.
+func newShell(t *testing.T) shelltest.Shell {
+	t.Helper()
+	if os.Getenv("KUBETEST_ADDRESS") == "" {
+		t.Skip("this test needs its own Kubernetes: run make test-kubernetes")
+	}
+	return shelltest.New(t, "../..")
 }
