@@ -28,7 +28,7 @@ services:
   # take precedence. A new cluster gets private buckets, and an existing one keeps its default.
   secrets:
     image: underlay
-    pull_policy: build
+    pull_policy: never # builds only a missing image, because a new one restarts all peers at once
     build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     user: root
     volumes: ['secrets:/run/secrets', '.:/given:ro']

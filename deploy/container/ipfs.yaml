@@ -48,7 +48,7 @@ services:
   # Generates the cluster's secret once.
   ipfs-secret:
     image: underlay
-    pull_policy: build
+    pull_policy: never # builds only a missing image, because a new one restarts all peers at once
     build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     user: root
     volumes: ['ipfs-secret:/run/secrets']

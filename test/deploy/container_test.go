@@ -87,7 +87,7 @@ func TestMakeWithoutChecksumDatabase(t *testing.T) {
 }
 
 // TestCompose checks that the compose files use existing settings, and that Compose accepts ours.
-// test/boottest runs their services.
+// test/dockertest runs their services.
 func TestCompose(t *testing.T) {
 	known := map[string]bool{config.EnvFile: true}
 	for _, s := range config.Settings() {
@@ -110,26 +110,44 @@ func TestCompose(t *testing.T) {
 	if strings.Count(services, "\n    restart: unless-stopped") != 3 {
 		t.Errorf("want three peers that start again after a reboot, got\n%s", services)
 	}
+	if strings.Contains(services, "pull_policy: build") {
+		t.Error("each start builds the image again, and may so restart all peers at once")
+	}
 }
 
 // TestComposeInclude gives Compose the files of the manual's application, which includes ipfs.yaml.
-// test/boottest runs its services.
+// test/dockertest runs its services.
 func TestComposeInclude(t *testing.T) {
 	files := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(
 		source(t, "docs/operate/from-kubo-container.md"), -1)
 	_, services, _ := strings.Cut(files[1][1], "services:")
-	for _, settings := range []string{files[1][1], files[2][1] + "services:" + services} {
-		checkInclude(t, testkit.TempTree(t, map[string]string{"compose.yaml": files[0][1],
-			"ipfs-settings.yaml": settings, ".env": "IPFS_SWARM_KEY=key\n"}))
+	// Projects that include only these two files must keep working.
+	const plain = "include: [{path: [underlay/deploy/container/ipfs.yaml, ipfs-settings.yaml]}]\n" +
+		"volumes: {kubo-data: {}}"
+	for _, c := range []struct{ compose, settings, kubo string }{
+		{files[0][1], files[1][1], ""},
+		{files[0][1], files[3][1] + "services:" + services, ""},
+		{files[0][1], strings.Replace(files[1][1], "kubo-data", "./data", 1), "data"},
+		{plain, files[1][1], ""},
+	} {
+		dir := testkit.TempTree(t, map[string]string{"compose.yaml": c.compose,
+			"ipfs-settings.yaml": c.settings, ".env": "IPFS_SWARM_KEY=key\n"})
+		want := "kubo-data"
+		if c.kubo != "" {
+			want = filepath.Join(dir, c.kubo)
+		}
+		checkInclude(t, dir, want)
 	}
 }
 
-// checkInclude checks the services of the application in dir.
-func checkInclude(t *testing.T, dir string) {
+// checkInclude checks the services of the application in dir, and the source of kubo's files.
+func checkInclude(t *testing.T, dir, kubo string) {
 	repository, err := filepath.Abs(root)
 	testkit.Must(t, errors.Join(err, os.Symlink(repository, filepath.Join(dir, "underlay"))))
 	var project struct {
 		Services map[string]struct {
+			Build       struct{ Context, Dockerfile string }
+			PullPolicy  string `yaml:"pull_policy"`
 			Ports       []any
 			Environment map[string]string
 			Volumes     []struct{ Source string }
@@ -141,6 +159,14 @@ func checkInclude(t *testing.T, dir string) {
 		if len(s.Ports) > 0 {
 			t.Errorf("%s publishes %v, although the API needs no token", name, s.Ports)
 		}
+		if s.PullPolicy == "build" {
+			t.Errorf("each start builds %s again, and may so restart all peers at once", name)
+		}
+	}
+	build := project.Services["ipfs-secret"].Build
+	testkit.ReadFile(t, filepath.Join(build.Context, build.Dockerfile))
+	if volumes := project.Services["ipfs-peer1"].Volumes; volumes[len(volumes)-1].Source != kubo {
+		t.Errorf("got the volumes %v, want kubo's files from %s", volumes, kubo)
 	}
 	for _, name := range []string{"ipfs-peer1", "ipfs-peer2", "ipfs-peer3"} {
 		env := project.Services[name].Environment
