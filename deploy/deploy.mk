@@ -24,6 +24,10 @@ test-aws: ## run deploy/aws/up against an emulator, in all states of an account 
 test-boot: package ## boot machines with the user data of deploy/aws, and break them (root; BOOT=TEST runs one)
 	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 90m -run '$(BOOT)' ./test/boottest
 
+test-docker: build stock ## build the image, and run it and the compose files on a real Docker engine (root)
+	unshare --mount test/dockertest/images.sh bin/docker
+	go test -v -count 1 -timeout 60m -exec $(CURDIR)/test/dockertest/engine.sh ./test/dockertest
+
 test-kubernetes: ## build the image, and run it and the Helm chart on three real Kubernetes nodes (root)
 	unshare --mount test/kubetest/images.sh bin/images
 	go test -v -count 1 -timeout 60m -exec $(CURDIR)/test/kubetest/cluster.sh ./test/kubetest

@@ -40,7 +40,7 @@ CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinataPage|PinningServiceComplia
 FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|GatewayKeysBesideThePreviousRelease|Week)$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
-ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/kubetest ./bench
+ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/dockertest ./test/kubetest ./bench
 # Before make 4.4, $(shell) gets no exported variables.
 GO_LIST = GOTOOLCHAIN=$(GOTOOLCHAIN) GOSUMDB='$(GOSUMDB)' go list
 packages = $(patsubst $(shell $(GO_LIST) -m)/%,./%,$(shell $(GO_LIST) $(1)))

@@ -8,8 +8,7 @@
 // load balancers (balancer_test.go). These stand-ins behave as badly as their documents allow;
 // assumptions.md lists them.
 //
-// The same machines follow the manual (manual_test.go) and run the compose files (compose_test.go,
-// compose_ipfs_test.go).
+// The same machines follow the manual (manual_test.go).
 //
 // The tests run in their own namespaces (main_test.go), which have no connection to the outside.
 // When the tests end for any reason, the kernel removes all processes, networks, mounts and disks.

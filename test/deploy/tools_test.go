@@ -49,7 +49,8 @@ func TestTemplatesLint(t *testing.T) {
 func TestScripts(t *testing.T) {
 	shellcheck := tool(t, "shellcheck", "apt-get install shellcheck")
 	var scripts []string
-	for _, folder := range []string{"deploy", "internal/tools", "test/kubetest", ".ci"} {
+	for _, folder := range []string{"deploy", "internal/tools", "test/dockertest", "test/kubetest",
+		".ci"} {
 		err := filepath.WalkDir(filepath.Join(root, folder), func(path string, d os.DirEntry,
 			err error) error {
 			if err != nil || d.IsDir() {
@@ -76,7 +77,7 @@ func TestScripts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		run(t, shellcheck, "--severity=style", "--exclude=SC1091", path)
+		run(t, shellcheck, "--severity=style", "--exclude=SC1091", "--external-sources", path)
 	}
 }
 
