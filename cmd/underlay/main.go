@@ -67,7 +67,7 @@ func (e environment) forDaemon() environment {
 const rootHelp = `An IPFS node, cluster peer and gateway in one program, and the command line of the cluster.
 
 "underlay dev" runs a cluster of three peers on this machine, and "underlay daemon" runs one peer.
-The other commands use the API of a peer. Its address comes from --api, UNDERLAY_API,
+"underlay init" and "underlay join" set up a host. The other commands use the API of a peer. Its address comes from --api, UNDERLAY_API,
 ~/.config/underlay/client.yaml, or a peer that you run on this machine, in this order. The default
 is 127.0.0.1:9095.
 

@@ -54,6 +54,8 @@ func InitCommand(g *cli.Globals) *cobra.Command {
 		"this one")
 	cmd.Flags().BoolVar(&o.acceptTerms, "accept-terms", false, "accept the terms of Let's Encrypt, "+
 		"for --domain")
+	public := cmd.Flags().Lookup("public-network")
+	public.Usage, public.DefValue = "join the public IPFS network; with =false, stay out of it", ""
 	cli.SetMainFlags(cmd, settingsAreFlags, "domain", "peers", "public-network", "accept-terms",
 		"gateway-acme-email", "config")
 	return g.LocalCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) (err error) {

@@ -18,10 +18,10 @@ func JoinCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join [FILE]",
 		Short: "Set up this host as a member of a cluster, with a ticket",
-		Long: "Set up this host as a member of a cluster. The ticket comes from \"underlay init " +
-			"--peers\" or \"underlay peers invite\". The command reads it from FILE, from standard " +
-			"input, or at a prompt. It writes the cluster's settings and secrets, and starts the " +
-			"service. It replaces no secret and no setting, so you can repeat it.",
+		Long: "Set up this host as a member of a cluster. The command reads a ticket from FILE, from " +
+			"standard input, or at a prompt. It writes the cluster's settings and secrets, and starts " +
+			"the service. It replaces no secret and no setting, so you can repeat it.\n\n" +
+			"\"underlay init --peers\" and \"underlay peers invite\" print tickets.",
 		Example: "  sudo underlay join\n  sudo underlay join ticket.txt --cluster-tags zone=b",
 	}
 	file := addConfigFlag(cmd)

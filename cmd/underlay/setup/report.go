@@ -23,7 +23,7 @@ const (
 	ticketWarning = "The ticket has the cluster's secret and the admin token. Whoever holds it can " +
 		"read, change and delete everything, and it never expires. Keep it like a root password."
 	returnsByJoin = "A member that has lost its settings returns by \"underlay join\", with a ticket " +
-		"from \"underlay peers invite\" on another member. There, init would found a second cluster."
+		"from another member. Never run init on it, which would found a second cluster."
 )
 
 // report is the result of init and join, and their output with --json.
@@ -153,7 +153,8 @@ func (r report) table(p *plan, host string) string {
 	var lines []string
 	for _, row := range [][2]string{
 		{"Gateway", r.Gateway}, {"APIs", r.API}, {"S3", r.S3},
-		{"Console", privateScheme(c) + "127.0.0.1:" + portOf(local) + "/ui/ on your own machine, after"},
+		// At localhost the gateway gives each page a subdomain, so none shares the console's host.
+		{"Console", privateScheme(c) + "localhost:" + portOf(local) + "/ui/ on your own machine, after"},
 		{"", tunnel + " " + host}, {"Admin token", token},
 		{"Network", networkOf(c)}, {"Settings", p.doc.Name},
 	} {

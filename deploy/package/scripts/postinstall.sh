@@ -25,10 +25,11 @@ s3.buckets: private' "$settings"
 	cat <<-END
 
 		underlay is installed. Next steps:
+		  to set up a new cluster:     sudo underlay init
+		  to join one, with a ticket:  sudo underlay join
 		  to run a peer for yourself:  underlay daemon
-		  to run a cluster:            set cluster.peers in /etc/underlay/underlay.yaml, then
-		                               sudo systemctl enable --now underlay
-		  to back it up:               set backup.to there; see /usr/share/doc/underlay/operate/backup.md
+		  to back it up:               set backup.to in /etc/underlay/underlay.yaml; see
+		                               /usr/share/doc/underlay/operate/backup.md
 		  to mirror an archive:        set mirror.source and storage.max there, and enable the service
 		  to read more:                man underlay, /usr/share/doc/underlay/start.md
 
