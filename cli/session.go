@@ -145,8 +145,8 @@ func (s *Session) explain(err error) error {
 		return Usagef("%s needs TLS; begin its address with https:// (address from %s)", s.API.URL(),
 			s.source)
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
-		return fmt.Errorf("%w\nYou have no running peer on this machine. Start one with "+
-			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)
+		return fmt.Errorf("%w\n%s\nTo use a peer elsewhere, set its address with --api or %s", err,
+			findService(s.Lookup, packagedUnit).advice(), envAPI)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%w: %s has no TLS; begin its address with http:// (address from %s)",
 			client.ErrUnreachable, s.API.URL(), s.source)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -133,6 +134,9 @@ func TestCommandLineFindsPeers(t *testing.T) {
 	if conn, err := net.Dial("tcp", localAddr(9095)); err == nil {
 		conn.Close()
 		t.Skip("a program listens on the default port of the API")
+	}
+	if _, err := os.Stat("/usr/lib/systemd/system/underlay.service"); err == nil {
+		t.Skip("the package is installed, so the hint is about its service")
 	}
 	if out := newUser(t).run("", "pin", "ls"); out.code != 4 ||
 		!strings.Contains(out.stderr, "underlay dev") {
