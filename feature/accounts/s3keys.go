@@ -60,9 +60,15 @@ func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 		Kind: c.Kind, ObjectsOnly: c.ObjectsOnly, NoDelete: c.NoDelete}, err
 }
 
+// NewS3KeyPair returns a random access key and its secret. A request that brings its pair and names
+// no account gets a new account for the key.
+func NewS3KeyPair() (id, secret string) {
+	return "UL" + rand.Text()[:18], (rand.Text() + rand.Text())[:40]
+}
+
 func (g *Guard) makeS3Key(r *http.Request, w api.S3KeyRequest) (any, error) {
 	if w.ID == "" && w.Secret == "" {
-		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
+		w.ID, w.Secret = NewS3KeyPair()
 		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
 	}
 	c, s3 := g.newCredential(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3

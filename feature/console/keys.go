@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -38,6 +39,8 @@ type keysData struct {
 	Rights  []option
 	New     *api.S3Key // a key that was just created; its secret is never shown again
 	Snippet string     // environment variables for using the new key
+	// NoBuckets is set if the new key has a new account, and may not create buckets.
+	NoBuckets bool
 }
 
 type keyRow struct {
@@ -84,6 +87,7 @@ func showKeys(c *call, created *api.S3Key) error {
 	}
 	if created != nil {
 		d.Snippet = keySnippet(c.r, *created)
+		d.NoBuckets = c.field("for") == "" && created.Bucket == "" && !created.CreatesBuckets()
 	}
 	return c.show("keys", "S3 keys", d)
 }
@@ -123,8 +127,11 @@ func (pg *keyPages) createKey(c *call) error {
 	default:
 		return badRequest("the form names no permission")
 	}
-	// By default, an S3 key that is limited to one bucket belongs to that bucket's owner.
-	if wanted.Bucket != "" && wanted.For == "" {
+	// By default, a key for one bucket belongs to that bucket's owner. Any other key gets a new
+	// account: in the user's, it could read and delete the user's private files.
+	if wanted.Bucket == "" && wanted.For == "" {
+		wanted.ID, wanted.Secret = accounts.NewS3KeyPair()
+	} else if wanted.For == "" {
 		switch b, err := pg.buckets.OwnBucket(c.ctx, wanted.Bucket); {
 		case err == nil:
 			wanted.For = b.ToAPI().Account

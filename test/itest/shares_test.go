@@ -71,6 +71,7 @@ func TestShareLinks(t *testing.T) {
 	id, address := c.share(ann, "papers")
 	_, lasting := c.share(ann, "papers")
 	expectConsoleKeys(t, c, first)
+	expectAccountsOfConsoleKeys(t, c, first)
 	expectLink(t, address, http.StatusOK, c.Peers...)
 	const object = "/ui/buckets/papers/object?key=" + sharedName
 	if got, err := ann.Do(http.MethodGet, ann.API+object); string(got) != sharedName {
@@ -151,6 +152,38 @@ func expectNoTrace(t *testing.T, c *Cluster, logged map[*Peer]int, id, address s
 					strings.Contains(line, sharedName) && !strings.Contains(line, "server=s3") {
 					t.Errorf("%s: the %s has %s", p.Name, what, line)
 				}
+			}
+		}
+	}
+}
+
+// expectAccountsOfConsoleKeys checks that a key without a bucket reaches the private files of an
+// account only if the form names that account. Having the account's name is not enough.
+func expectAccountsOfConsoleKeys(t *testing.T, c *Cluster, p *Peer) {
+	var operator api.S3Key
+	p.postFor(t, "/access/s3keys", `{}`, &operator)
+	own := s3Client(p.S3, operator)
+	c.must(own.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("own")}))
+	c.putObject(own, "own", sharedName, sharedName)
+	for _, row := range []struct{ name, may, account, reads string }{
+		{"nas", "buckets", "", ""}, {"viewer", "read", "", ""},
+		{"chosen", "read", api.OperatorID, "own"}, {"hers", "read", "ann", "papers"},
+		{"ann", "buckets", "", ""},
+	} {
+		form := url.Values{"name": {row.name}, "may": {row.may}, "for": {row.account}}
+		page, err := p.send(http.MethodPost, p.API+"/ui/admin/keys", strings.NewReader(form.Encode()),
+			"application/x-www-form-urlencoded")
+		found := regexp.MustCompile(`KEY_ID=(\w+)\s+export \w+=(\w+)`).FindSubmatch(page)
+		if found == nil || strings.Contains(string(page), "no-buckets") != (row.name == "viewer") {
+			t.Fatalf("%+v: got no key, or a wrong notice: %v\n%s", row, err, page)
+		}
+		key := operator
+		key.ID, key.Secret = string(found[1]), string(found[2])
+		for _, bucket := range []string{"own", "papers"} {
+			_, err := s3Client(p.S3, key).HeadObject(t.Context(),
+				&s3.HeadObjectInput{Bucket: &bucket, Key: new(sharedName)})
+			if (err == nil) != (bucket == row.reads) {
+				t.Errorf("%+v: reading in %s: got the error %v", row, bucket, err)
 			}
 		}
 	}
