@@ -91,6 +91,7 @@ type pinData struct {
 	ReadOnly       error // why the user cannot edit or replace the pin; nil if they can
 	Stuck          bool  // no reachable peer has the complete content
 	HolderAway     bool  // a holder is unreachable, and may have it
+	Public         bool  // the cluster searches the public IPFS network
 	Change         pinChange
 	Fault          string // the error text of a failed action, if any
 }
@@ -130,7 +131,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	about := pg.reader.contents(c.ctx, []clusterapi.Cid{pin.Cid})[pin.Cid]
 	d := pinData{pinWithRevision: pin, Size: sizeOf(about), Done: noticeOf(c.r),
 		Owner: pg.pins.ownerNames(c, pin.Cid), Change: changeOf(asked, c.form),
-		Fault: failureText(c.err)}
+		Fault: failureText(c.err), Public: human.IsPublic(c.cluster)}
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)

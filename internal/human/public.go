@@ -3,10 +3,16 @@ package human
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/underlay/underlay/api"
 )
+
+// IsPublic reports whether a member is known to join the public IPFS network.
+func IsPublic(o api.Overview) bool {
+	return slices.ContainsFunc(o.Peers, func(p api.PeerOverview) bool { return p.Public != nil })
+}
 
 // PublicReachability says whether the public IPFS network can fetch the cluster's content. It
 // returns "" for a private cluster.

@@ -39,7 +39,8 @@ func TestStatusOfPinsWithoutACopy(t *testing.T) {
 	page, err := first.Do(http.MethodGet, first.API+"/ui/")
 	c.must(nil, errors.Join(err, contains(string(page), doubt)))
 	page, err = first.Do(http.MethodGet, first.API+"/ui/pins/"+missingCIDOf("0"))
-	c.must(nil, errors.Join(err, contains(string(page), "An absent peer may have it.")))
+	c.must(nil, errors.Join(err, contains(string(page), "It may never have arrived, or may be on"),
+		contains(string(page), "but is not in the public IPFS network")))
 	c.awaitCaution("do not replace another disk yet: peer3 may have the only copy of 2 pins")
 
 	everywhere := first.mustAdd(t, []byte("lost with the default copies"), "")
