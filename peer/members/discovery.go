@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,6 +30,10 @@ const (
 	discoverIntervalSettled = 30 * time.Second
 )
 
+// refusalMemory is how long an address is reported with another secret after it has gone silent. A
+// new peer with a wrong secret ends within seconds, so it is silent most of the time.
+const refusalMemory = 10 * time.Minute
+
 var errNotConnected = errors.New("not connected")
 
 // Discovery returns the possible addresses of other peers, see package discover.
@@ -42,6 +47,19 @@ type handshake struct {
 	// id is the peer that last replied at the address. It is empty until a handshake has succeeded.
 	id  peer.ID
 	err error
+	// refused is when the address last answered with another secret. A success clears it.
+	refused time.Time
+}
+
+// next returns the handshake after another attempt.
+func (h handshake) next(id peer.ID, err error) handshake {
+	h.id, h.err = cmp.Or(id, h.id), err
+	if err == nil {
+		h.refused = time.Time{}
+	} else if errors.Is(err, link.ErrSecretDiffers) {
+		h.refused = time.Now()
+	}
+	return h
 }
 
 // discoverer knows which peer is at each discovered address. It repeats a handshake whenever the
@@ -144,7 +162,7 @@ func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
 			return err
 		}
 		d.logHandshake(addr, last.err, err)
-		last = handshake{cmp.Or(id, last.id), err}
+		last = last.next(id, err)
 		d.store(addr, last)
 		if err == nil {
 			syncs.Notify(d.contacts.newPeers)
@@ -223,6 +241,8 @@ type neighbour struct {
 	hello Hello
 	// err is why the dial or the hello to the neighbour has failed, or nil.
 	err error
+	// otherSecret is set if the latest answer at the address was recent, and had another secret.
+	otherSecret bool
 }
 
 // neighbours describes the peer at each discovered address, sorted by address. complete is false
@@ -242,9 +262,26 @@ func (d *discoverer) neighbours() (all []neighbour, complete bool) {
 			n.hello = c.Hello
 			n.err = cmp.Or(h.err, d.contacts.whyUnreachable(h.id, c))
 		}
+		// A member that has missed a rotation refuses the new secret, but connects with its own.
+		n.otherSecret = time.Since(h.refused) < refusalMemory && !d.contacts.Connected(n.id)
 		all = append(all, n)
 	}
 	return all, handshakes != nil || d.o.Discovery == nil
+}
+
+// describeOtherSecrets returns a clause about the neighbours with another secret, or "".
+func describeOtherSecrets(all []neighbour) string {
+	var addrs []string
+	for _, n := range all {
+		if n.otherSecret {
+			addrs = append(addrs, n.addr)
+		}
+	}
+	if len(addrs) == 0 {
+		return ""
+	}
+	return strings.Join(addrs, " and ") + " answered with another cluster secret, or with another " +
+		"protocol; give all peers the same cluster.secret, and check cluster.peers"
 }
 
 // whyUnreachable returns the error of this peer's latest hello to another peer, or errNotConnected

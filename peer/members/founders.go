@@ -24,7 +24,7 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	self := o.Host.ID()
 	ids := []peer.ID{self}
 	edges := map[peer.ID]bool{self: o.Edge}
-	var silent []string
+	var silent []neighbour
 	var refused error
 	// The number of first members is certain if Options.Expect sets it. Otherwise it is derived from
 	// the discovered addresses, and is certain once one of them is known to lead to this peer.
@@ -37,7 +37,7 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 		case errors.Is(n.err, errRelease):
 			return nil, fmt.Errorf("%w: %w", errWaiting, n.err)
 		case n.hello.Node == "":
-			silent = append(silent, n.addr)
+			silent = append(silent, n)
 			if errors.Is(n.err, link.ErrSecretDiffers) {
 				refused = fmt.Errorf("peer at %s: %w", n.addr, n.err)
 			}
@@ -95,7 +95,15 @@ func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, erro
 	return slices.Sorted(slices.Values(chosen[:n])), nil
 }
 
-func describeSilent(addrs []string) string {
+// describeSilent names the neighbours without a hello, except those that have answered with another
+// secret. Joiner.explainWait names those.
+func describeSilent(silent []neighbour) string {
+	var addrs []string
+	for _, n := range silent {
+		if !n.otherSecret {
+			addrs = append(addrs, n.addr)
+		}
+	}
 	if len(addrs) == 0 {
 		return ""
 	}

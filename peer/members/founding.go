@@ -44,7 +44,7 @@ func (j *Joiner) foundOrWait(ctx context.Context) error {
 			return nil
 		}
 		set, err := j.agree(ctx)
-		j.o.Exclusion.setFounding(err)
+		j.o.Exclusion.setFounding(j.explainWait(err))
 		switch {
 		case err == nil:
 			return j.bootstrap(set)
@@ -62,6 +62,16 @@ func (j *Joiner) foundOrWait(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// explainWait adds the neighbours with another secret to a reason for waiting, because they may be
+// the cause of any of them.
+func (j *Joiner) explainWait(why error) error {
+	all, _ := j.discoverer.neighbours()
+	if text := describeOtherSecrets(all); text != "" && errors.Is(why, errWaiting) {
+		return fmt.Errorf("%w; %s", why, text)
+	}
+	return why
 }
 
 // errStorage reports that this peer cannot store its vote.

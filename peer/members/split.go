@@ -12,7 +12,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/link"
 )
 
 // Peers that were started alone have each founded a cluster, and raft cannot merge clusters. If
@@ -66,14 +65,14 @@ func (s clusterSize) shouldJoin(other clusterSize) bool {
 }
 
 // foreignNeighbours returns the neighbours that are in another cluster than the given members, and
-// the addresses that refuse the secret.
-func (d *discoverer) foreignNeighbours(members []peer.ID) (others []neighbour, refusing []string) {
+// those with another secret. The latter may be at a member's address, as after a new installation.
+func (d *discoverer) foreignNeighbours(members []peer.ID) (others, refusing []neighbour) {
 	all, _ := d.neighbours()
 	for _, n := range all {
 		switch {
+		case n.otherSecret:
+			refusing = append(refusing, n)
 		case n.id == d.o.Host.ID(), slices.Contains(members, n.id):
-		case errors.Is(n.err, link.ErrSecretDiffers):
-			refusing = append(refusing, n.addr)
 		case n.err == nil && len(n.hello.Members) > 0 && !sameCluster(members, n.hello.Members):
 			others = append(others, n)
 		}
@@ -119,8 +118,7 @@ func (j *Joiner) checkSplit(ctx context.Context, members []peer.ID) error {
 	case latest.refusedSince.IsZero():
 		latest.refusedSince = time.Now()
 	case time.Since(latest.refusedSince) > refusalGrace:
-		latest.warnings = append(latest.warnings, fmt.Sprintf("No peer with the secret of this one "+
-			"answers at %s. Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
+		latest.warnings = append(latest.warnings, describeOtherSecrets(refusing)+".")
 	}
 	if !slices.Equal(latest.warnings, j.split.Load().warnings) {
 		for _, text := range latest.warnings {
@@ -144,10 +142,13 @@ func (j *Joiner) explainSplit(other neighbour, shouldJoin bool) string {
 }
 
 // SplitWarnings returns messages for the operator about peers that cannot be in this peer's
-// cluster: neighbours in another cluster or with another secret, rejected peers, and a clone of
-// this peer.
+// cluster: neighbours in another cluster or with another secret, rejected peers, a clone of
+// this peer, and this peer itself until it has a cluster.
 func (j *Joiner) SplitWarnings() []string {
 	texts := slices.Clip(j.split.Load().warnings)
+	if why := j.o.Exclusion.Reason(); why != nil && !j.o.Consensus.HasState() {
+		texts = append(texts, why.Error()+".")
+	}
 	for _, reason := range j.contacts.recentRejections() {
 		texts = append(texts, reason.Error()+".")
 	}
