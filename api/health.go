@@ -213,6 +213,9 @@ type PinVitals struct {
 	Queued  int    `json:"queued"`
 	Pinning int    `json:"pinning"`
 	Failed  int    `json:"failed"`
+	// Faulty counts the Failed pins with another cause than missing content, such as a full disk.
+	// Release 0.7 does not report it.
+	Faulty int `json:"faulty,omitempty"`
 	// Scanning: the peer is comparing its content with the pinset, and may not have found all missing
 	// pins yet.
 	Scanning bool `json:"scanning"`

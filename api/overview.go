@@ -101,6 +101,7 @@ func (o Overview) Unfinished() (sum PinVitals) {
 		sum.Queued += p.Pins.Queued
 		sum.Pinning += p.Pins.Pinning
 		sum.Failed += p.Pins.Failed
+		sum.Faulty += p.Pins.Faulty
 		sum.Scanning = sum.Scanning || p.Pins.Scanning
 	}
 	return sum
@@ -142,7 +143,7 @@ const (
 	AlertLeader      = "leader"      // there is no leader, or a peer cannot reach it
 	AlertDown        = "down"        // a peer is not responding
 	AlertVote        = "vote"        // a peer has no vote
-	AlertPins        = "pins"        // a peer is missing pins
+	AlertPins        = "pins"        // a peer is missing pins, or all holders are
 	AlertCopies      = "copies"      // pins have fewer copies than their minimum
 	AlertDisk        = "disk"        // a disk is full, or will be
 	AlertSick        = "sick"        // a volume hangs, refuses writes or is gone

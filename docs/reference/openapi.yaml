@@ -2403,6 +2403,7 @@ components:
             queued: { type: integer }
             pinning: { type: integer }
             failed: { type: integer }
+            faulty: { type: integer, description: "Failed pins with another cause than missing content, such as a full disk." }
             scanning: { type: boolean }
         set_aside:
           type: array

@@ -18,10 +18,7 @@ const maxLogLag = 10_000
 func (d draft) alerts(ofSections []api.Alert) []api.Alert {
 	all := []api.Alert{}
 	if d.Leader == "" {
-		all = append(all, api.Alert{Grave: true, Kind: api.AlertLeader,
-			Text: "The cluster has no leader: nothing can be pinned or unpinned.",
-			Repair: "Start the peers that are down, or repair the network between them. If most of them " +
-				"are lost for good, run \"underlay recover-majority\" on a remaining one."})
+		all = append(all, d.leaderAlert())
 	}
 	if d.Copies != nil && d.Copies.BelowMinimum > 0 {
 		all = append(all, d.copiesAlert())
@@ -52,9 +49,9 @@ func (d draft) alerts(ofSections []api.Alert) []api.Alert {
 			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
-	all = append(all, slices.Concat(d.linkAlerts(), d.electionAlerts(), d.roomAlerts(),
-		d.transferAlerts(), d.zoneAlerts(), d.spreadAlerts(), d.addsAlerts(), d.settingAlerts(),
-		d.mismatchAlerts(), ofSections, d.purgeAlerts())...)
+	all = append(all, slices.Concat(d.unfoundAlerts(), d.linkAlerts(), d.electionAlerts(),
+		d.roomAlerts(), d.transferAlerts(), d.zoneAlerts(), d.spreadAlerts(), d.addsAlerts(),
+		d.settingAlerts(), d.mismatchAlerts(), ofSections, d.purgeAlerts())...)
 	if d.caution != "" {
 		all = append(all, api.Alert{Kind: api.AlertVote,
 			Text: strings.ToUpper(d.caution[:1]) + d.caution[1:] + "."})
@@ -62,6 +59,18 @@ func (d draft) alerts(ofSections []api.Alert) []api.Alert {
 	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(all, func(a, b api.Alert) int { return rank[a.Grave] - rank[b.Grave] })
 	return all
+}
+
+// leaderAlert describes a cluster without a leader. A peer without a cluster gives the remedy in
+// its own alert.
+func (d draft) leaderAlert() api.Alert {
+	a := api.Alert{Grave: true, Kind: api.AlertLeader,
+		Text: "The cluster has no leader: nothing can be pinned or unpinned."}
+	if !d.hasNoCluster() {
+		a.Repair = "Start the peers that are down, or repair the network between them. If most of them " +
+			"are lost for good, run \"underlay recover-majority\" on a remaining one."
+	}
+	return a
 }
 
 // copiesAlert describes the pins with fewer copies than their minimum.
@@ -113,12 +122,7 @@ func (d draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	if p.Waiting != "" && !p.Edge && !p.Consensus.Spare {
 		add(api.AlertVote, "", "%s has no vote: %s.", p.Label(), p.Waiting)
 	}
-	if n := p.Pins.Failed; n > 0 {
-		add(api.AlertPins, "\"underlay pin ls --status=error\" has the reasons. If the disk is full, "+
-			"make room or "+d.storeLessAdvice()+"; else upload the missing files again, or add a source "+
-			"for them.", "%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
-	}
-	found = slices.Concat(found, d.diskAlerts(p), d.slowAlerts(p))
+	found = slices.Concat(found, d.pinAlerts(p), d.diskAlerts(p), d.slowAlerts(p))
 	if n := p.Disk.Damaged; n > 0 {
 		add(api.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
 			p.Label(), human.Plural(int(n), "damaged block"))

@@ -20,11 +20,15 @@ type count struct {
 	// that member, or may be if it is unreachable. New pins that other holders are still fetching are
 	// left out, because a busy cluster always has some.
 	soleCopies map[string]int
+	// unfound counts the pins that no reachable holder has, and that one has failed to fetch.
+	// unfoundOn counts them by the IDs of the members that have failed.
+	unfound   int
+	unfoundOn map[string]int
 }
 
 func newCount() *count {
 	return &count{peers: make(map[string]*api.PeerCounts), byCopies: make(map[int]int),
-		soleCopies: make(map[string]int)}
+		soleCopies: make(map[string]int), unfoundOn: make(map[string]int)}
 }
 
 // add counts the given number of pins, which all have the status s. A negative number subtracts
@@ -33,6 +37,7 @@ func (c *count) add(s pinstatus.Status, known evidence, pins int) {
 	sum := s.Summary()
 	c.Add(sum, pins)
 	c.addCopies(sum, known, pins)
+	c.addUnfound(s, sum, pins)
 	held := sum.Held()
 	for id, info := range s.PeerMap {
 		if c.peers[id] == nil {
@@ -54,6 +59,23 @@ func (c *count) add(s pinstatus.Status, known evidence, pins int) {
 				addTo(c.soleCopies, id, pins)
 			}
 		}
+	}
+}
+
+// addUnfound adds pins to the unfound ones, if they are.
+func (c *count) addUnfound(s pinstatus.Status, sum pinstatus.Summary, pins int) {
+	if !isLacked(sum) {
+		return
+	}
+	failed := false
+	for id, info := range s.PeerMap {
+		if info.Status == clusterapi.TrackerStatusPinError {
+			addTo(c.unfoundOn, id, pins)
+			failed = true
+		}
+	}
+	if failed {
+		c.unfound += pins
 	}
 }
 

@@ -12,6 +12,9 @@ import (
 // summary sums up the overview in a grade.
 func (d draft) summary() api.Verdict {
 	v := api.Verdict{Grade: api.Good, Text: d.availabilityText(), Next: d.nextFailureText()}
+	if d.hasNoCluster() {
+		v.Text, v.Next = "This peer is not in a cluster yet.", "Until it is, nothing can be changed."
+	}
 	if mirrors := d.mirrorsText(); mirrors != "" {
 		v.Text += " " + mirrors
 	}
@@ -22,6 +25,12 @@ func (d draft) summary() api.Verdict {
 		v.Grade = api.Warn
 	}
 	return v
+}
+
+// hasNoCluster reports whether this peer still waits to found or to join a cluster.
+func (d draft) hasNoCluster() bool {
+	voters, _ := d.votes()
+	return d.Leader == "" && voters == 0 && len(d.Peers) == 1
 }
 
 // availabilityText returns the sentence that says whether all content can be read.

@@ -2,10 +2,13 @@ package reconcile
 
 import (
 	"container/list"
+	"errors"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // operationSet holds the operations on CIDs, and their counts, because counting them may take long.
@@ -18,6 +21,7 @@ type operationSet struct {
 
 	byStatus map[clusterapi.TrackerStatus]int // number of operations for each shown status
 	full     int                              // operations that have found no space
+	faulty   int                              // operations for which operation.faulty is true
 	// order holds the time.Time at which each CID became pending, oldest first.
 	order list.List
 }
@@ -78,6 +82,9 @@ func (s *operationSet) count(op operation, more int) {
 	if op.full() {
 		s.full += more
 	}
+	if op.faulty() {
+		s.faulty += more
+	}
 }
 
 // oldest returns the age of the oldest operation.
@@ -86,4 +93,9 @@ func (s *operationSet) oldest() time.Duration {
 		return time.Since(first.Value.(time.Time))
 	}
 	return 0
+}
+
+// faulty reports whether an operation shows a failure with another cause than missing content.
+func (o operation) faulty() bool {
+	return o.failed != 0 && o.shownStatus() == o.failed && !errors.Is(o.err, ipfs.ErrNoProgress)
 }

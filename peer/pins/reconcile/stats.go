@@ -44,6 +44,7 @@ func (r *Reconciler) Unfinished() api.PinVitals {
 		Queued:   by[clusterapi.TrackerStatusPinQueued],
 		Pinning:  by[clusterapi.TrackerStatusPinning],
 		Failed:   by[clusterapi.TrackerStatusPinError] + by[clusterapi.TrackerStatusUnpinError],
+		Faulty:   r.pending.faulty,
 		Scanning: unchecked || r.scanning.Load(),
 	}
 }
