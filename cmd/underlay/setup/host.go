@@ -28,7 +28,7 @@ const (
 )
 
 // marker is the line by which init and join recognize a settings file that they have completed.
-const marker = `# Set up by "underlay init" or "underlay join".`
+const marker = `# Set up by "underlay init" or "underlay join", which look for this line.`
 
 // host is the installation of a peer on this machine, as a command has found it.
 type host struct {

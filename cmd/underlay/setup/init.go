@@ -91,7 +91,7 @@ func readFlags(cmd *cobra.Command) (config.Config, error) {
 }
 
 func initHost(ctx context.Context, s *cli.Session, h *host, o initOptions) error {
-	p := newPlan(h)
+	p := newSetUpPlan(h)
 	p.takeFlags(o.settings)
 	p.takePeers(o.peers)
 	if o.domain != "" {

@@ -42,7 +42,7 @@ func planFor(t *testing.T, text, domain string) (config.Config, string) {
 	h := &host{file: config.Document{Name: systemFile, Text: []byte(text)}, system: true,
 		getenv: func(string) (string, bool) { return "", false }}
 	h.conf, _ = h.file.Read(nil)
-	p := newPlan(h)
+	p := newSetUpPlan(h)
 	if domain != "" {
 		p.takeDomain(domain)
 	}

@@ -37,7 +37,7 @@ func JoinCommand(g *cli.Globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			p := newPlan(h)
+			p := newSetUpPlan(h)
 			if err := p.takeTicket(text, flags); err != nil {
 				return cli.UsageError{Err: err}
 			}

@@ -32,9 +32,10 @@ func TestJoinAgreesWithTheMember(t *testing.T) {
 		"--gateway-purge-token-file", given.path("purge"))
 	member.edit("  Addresses:", "  Import: {CidVersion: 1}\n  Addresses:")
 	member.write("data/ipfs/swarm.key", "/key/swarm/psk/1.0.0/\n/base16/\n"+string(newSecret())+"\n")
+	member.write("data/denylists/own.deny", "")
 	out := member.ok("", "invite", hostB)
 	says(t, out, "Whoever holds it can read, change and delete everything",
-		"ipfs.Addresses, cluster.announce, cluster.tags, storage.max")
+		"ipfs.Addresses, "+member.path("data/denylists")+", cluster.announce, cluster.tags, storage.max")
 
 	m := newMachine(t, "s3.buckets: private\n")       // as the package leaves it
 	says(t, m.ok(out, "join"), "tolerate no failure") // it finds the ticket in the whole output

@@ -33,6 +33,23 @@ func newPlan(h *host) *plan {
 	return &plan{host: h, doc: h.file, now: h.conf, decided: make(map[string]string)}
 }
 
+// newSetUpPlan returns a plan whose settings file is marked as set up.
+func newSetUpPlan(h *host) *plan {
+	p := newPlan(h)
+	if h.isSetUp() {
+		return p
+	}
+	// Two comments of the package describe values that may have changed.
+	text := strings.NewReplacer(
+		"Everybody who reaches the gateway can use it to fetch any content. Without these lines it "+
+			"listens only\n# on", "Without these lines the gateway listens only on",
+		"New buckets are private, unless a request or a key chooses on-ipfs.",
+		"Kind of a new bucket, unless a request or a key chooses.",
+	).Replace(string(p.doc.Text))
+	p.doc.Text = []byte(strings.TrimLeft(strings.TrimSuffix(text, "\n")+"\n\n"+marker+"\n", "\n"))
+	return p
+}
+
 func (p *plan) conflict(format string, args ...any) {
 	p.conflicts = append(p.conflicts, fmt.Errorf(format, args...))
 }
@@ -166,7 +183,7 @@ func (p *plan) takeFlags(flags config.Config) {
 	}
 }
 
-// completeFirst adds what every new installation needs, and marks the file as set up.
+// completeFirst adds what every new installation needs.
 func (p *plan) completeFirst() {
 	want := packageValues()
 	want.DataDir = p.now.DataDir
@@ -177,12 +194,4 @@ func (p *plan) completeFirst() {
 		p.suggest(want, "drain_delay", "shutdown_timeout")
 	}
 	p.suggest(want, "data_dir")
-	// Two comments of the package describe values that may have changed.
-	text := strings.NewReplacer(
-		"Everybody who reaches the gateway can use it to fetch any content. Without these lines it "+
-			"listens only\n# on", "Without these lines the gateway listens only on",
-		"New buckets are private, unless a request or a key chooses on-ipfs.",
-		"Kind of a new bucket, unless a request or a key chooses.",
-	).Replace(string(p.doc.Text))
-	p.doc.Text = []byte(strings.TrimLeft(text, "\n") + "\n" + marker + "\n")
 }

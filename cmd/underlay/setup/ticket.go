@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -120,7 +121,7 @@ func travels(s config.Setting) bool {
 
 // newTicket returns the ticket of a member with these settings and this secret in use. The new host
 // gets cluster.peers and cluster.bootstrap_expect as they are in c. left has the member's further
-// settings, which the operator may want there too.
+// settings and its denylists, which the operator may want there too.
 func newTicket(c config.Config, secret []byte) (t ticket, left []string, err error) {
 	t.Files = map[string][]byte{secretFile().setting: secret}
 	for _, f := range carriedFiles()[1:] {
@@ -136,6 +137,9 @@ func newTicket(c config.Config, secret []byte) (t ticket, left []string, err err
 		return t, nil, err
 	}
 	c.IPFS, left = portableKuboSettings(c.IPFS)
+	if lists, _ := filepath.Glob(filepath.Join(c.DenylistDir(), "*.deny")); len(lists) > 0 {
+		left = append(left, c.DenylistDir())
+	}
 	local := localListeners(c, t.Files[adminTokenFile().setting] != nil)
 	doc, defaults := config.Document{Name: "the ticket"}, config.Default(nil)
 	for _, s := range config.Settings() {
