@@ -195,9 +195,11 @@ func (p *plan) takeSecrets(ctx context.Context) []byte {
 func (p *plan) ask(ctx context.Context, a asker, o initOptions) (err error) {
 	want := p.now
 	if !p.isSetUp() && !p.now.IsSet("public_network") {
-		want.PublicNetwork, err = a.yes(ctx, "In the public IPFS network, anybody can find and fetch "+
-			"the cluster's content, except that of private buckets, and the cluster can pin the "+
-			"content of others. Outside it, only the gateway and the APIs give out content.",
+		want.PublicNetwork, err = a.yes(ctx, "This founds a new cluster. If this host was a member of "+
+			"one, press Ctrl-C, and run \"underlay join\" instead.\n\nIn the public IPFS network, "+
+			"anybody can find and fetch the cluster's content, except that of private buckets, and the "+
+			"cluster can pin the content of others. Outside it, only the gateway and the APIs give out "+
+			"content.",
 			"Join the public IPFS network?", "--public-network=true or --public-network=false")
 		if err != nil {
 			return err
