@@ -73,7 +73,8 @@ func (p *plan) changes() bool { return len(p.files) > 0 || !bytes.Equal(p.doc.Te
 // service before it writes, so that no killed command leaves a peer running with old settings.
 func (p *plan) applyAndStart(ctx context.Context, s *cli.Session) error {
 	p.validate()
-	if len(p.conflicts) == 0 {
+	// A peer that has lost its settings while it runs holds ports that no file names.
+	if len(p.conflicts) == 0 && (p.isSetUp() || !p.service || !serviceRuns(ctx)) {
 		p.checkPorts()
 	}
 	if err := errors.Join(ctx.Err(), p.refusal()); err != nil {
@@ -115,6 +116,7 @@ func (p *plan) prepareForStart() error {
 	if err := makeOpenDir(filepath.Dir(lowPortsFile)); err != nil {
 		return err
 	}
+	removeUnfinished(filepath.Dir(lowPortsFile))
 	return disk.WriteWithAccess(lowPortsFile, []byte(lowPorts), disk.Access{Mode: 0o644, UID: -1,
 		GID: -1})
 }
@@ -141,8 +143,20 @@ func (p *plan) makeOwnDir(dir string) error {
 	return os.Lchown(dir, p.uid, p.gid)
 }
 
+// removeUnfinished removes the temporary files of a killed command, which may hold a secret. Call it
+// only for a directory of the package: in another one, they may belong to another program.
+func removeUnfinished(dir string) {
+	left, _ := filepath.Glob(filepath.Join(dir, ".tmp-[0-9]*")) // the pattern is well formed
+	for _, file := range left {
+		_ = os.Remove(file) // if the directory cannot be changed, the next write says so
+	}
+}
+
 // write creates the new files, and then replaces the settings.
 func (p *plan) write() error {
+	if p.system {
+		removeUnfinished(filepath.Dir(systemFile))
+	}
 	for _, f := range p.files {
 		makeDir := makeOpenDir
 		if f.path == datadir.Paths(p.now.DataDir).SwarmKey() {

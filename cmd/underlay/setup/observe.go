@@ -83,8 +83,12 @@ func (p *plan) countMembers(ctx context.Context) (int, error) {
 	if err := peer.Health(ctx); err != nil {
 		return 0, err
 	}
-	id, _ := peer.ID(ctx) // without a credential, their number stays unknown
-	return len(id.ClusterPeers), nil
+	o, _ := peer.Overview(ctx) // without a credential, their number stays unknown
+	self, _ := o.Peer(o.Asked)
+	// After the loss of its data, a host is listed twice until the cluster removes its earlier peer.
+	return len(slices.DeleteFunc(o.Peers, func(other api.PeerOverview) bool {
+		return other.ID != self.ID && other.Name == self.Name && !other.Answers()
+	})), nil
 }
 
 // awaitCertificate waits until the first order for the gateway's host has ended. It returns nil if

@@ -1,12 +1,16 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/underlay/underlay/cli"
@@ -55,29 +59,74 @@ func hasService(ctx context.Context) (bool, error) {
 	return err == nil && state != "not-found", err
 }
 
-// serviceEnvironment returns the variables that the service gets.
+// serviceEnvironment returns this program's variables, as the service will get them.
 func serviceEnvironment(ctx context.Context) (func(string) (string, bool), error) {
-	inUnit, err := property(ctx, "Environment")
+	shown, err := showEnvironment(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if strings.Contains(inUnit, "UNDERLAY_") {
-		return nil, cli.Usagef("a drop-in of %s sets variables UNDERLAY_..., which this command "+
-			"cannot read; move them to %s", unit, envFile)
-	}
-	text, err := textfile.Read(envFile)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read the service's environment: %w", err)
-	}
-	variables, err := parseEnvironment(string(text))
+	variables, files, err := parseUnit(shown)
 	if err != nil {
-		return nil, cli.Usagef("%s: %w", envFile, err)
+		return nil, err
+	}
+	for _, file := range files { // each overrides the unit and the earlier files
+		text, err := textfile.Read(file)
+		if err != nil {
+			return nil, fmt.Errorf("read the service's environment: %w", err)
+		}
+		more, err := parseEnvironment(string(text))
+		if err != nil {
+			return nil, cli.Usagef("%s: %w", file, err)
+		}
+		maps.Copy(variables, more)
 	}
 	variables["HOME"] = systemDataDir
 	return func(name string) (string, bool) {
 		value, ok := variables[name]
 		return value, ok
 	}, nil
+}
+
+// showEnvironment returns the unit's properties about its environment. They include the drop-ins that
+// systemd has not loaded yet, because startService loads those.
+func showEnvironment(ctx context.Context) (string, error) {
+	show := []string{"show", "--property", "Environment,EnvironmentFiles,NeedDaemonReload", unit}
+	shown, err := systemctl(ctx, show...)
+	if !slices.Contains(strings.Split(shown, "\n"), "NeedDaemonReload=yes") {
+		return shown, err
+	}
+	if _, err := systemctl(ctx, "daemon-reload"); err != nil {
+		return "", err
+	}
+	return systemctl(ctx, show...)
+}
+
+// parseUnit returns this program's variables in the output of "systemctl show", and the environment
+// files that exist. It refuses escapes, instead of reading them differently.
+func parseUnit(shown string) (variables map[string]string, files []string, err error) {
+	variables = make(map[string]string)
+	word := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\S+`)
+	for line := range strings.SplitSeq(shown, "\n") {
+		switch property, list, _ := strings.Cut(line, "="); property {
+		case "EnvironmentFiles":
+			pattern, _, _ := strings.Cut(list, " (ignore_errors=")
+			found, _ := filepath.Glob(pattern) // a malformed pattern matches nothing for systemd too
+			files = append(files, found...)
+		case "Environment":
+			for _, assignment := range word.FindAllString(list, -1) {
+				name, value, _ := strings.Cut(strings.Trim(assignment, `"`), "=")
+				if !strings.HasPrefix(name, "UNDERLAY_") {
+					continue
+				}
+				if strings.Contains(value, `\`) {
+					return nil, nil, cli.Usagef("a drop-in of %s sets %s with characters that this command "+
+						"cannot read there; move it to %s", unit, name, envFile)
+				}
+				variables[name] = value
+			}
+		}
+	}
+	return variables, files, nil
 }
 
 // parseEnvironment returns this program's variables in an environment file of systemd. It refuses
@@ -116,8 +165,11 @@ func stopService(ctx context.Context, s *cli.Session) (ran bool, err error) {
 		return false, err
 	}
 	s.Note("stopping the peer for its new settings; this takes up to a minute")
-	_, err = systemctl(ctx, "stop", unit)
-	return true, err
+	if _, err = systemctl(ctx, "stop", unit); err != nil { // systemd goes on without its client
+		s.Warn("no file was changed, but the peer may stay stopped; repeat this command")
+		return true, cmp.Or(ctx.Err(), err)
+	}
+	return true, nil
 }
 
 // startService starts the peer unless it runs, now and at every boot.
@@ -139,6 +191,6 @@ func serviceFailure(ctx context.Context) error {
 	lines, _ := exec.CommandContext(ctx, "journalctl", "--unit", unit, "--lines", "6",
 		"--output", "cat", "--no-pager").Output() // without them, the advice is still right
 	return fmt.Errorf("the files are written, but the peer does not run. Its log ends with:\n%s\n"+
-		"\"journalctl -u underlay\" has the rest. Remove the cause, and repeat this command",
+		"\"sudo journalctl -u underlay\" has the rest. Remove the cause, and repeat this command",
 		strings.TrimSpace(string(lines)))
 }
