@@ -15,9 +15,7 @@ import (
 // SSH key for all hosts, and the package in the home directory.
 type host struct{ *instance }
 
-// preparation runs as root on a new host. The peers stay out of the public network, which the
-// machines cannot reach; another host takes the part of a public node.
-// The editor of `systemctl edit` types the file /tmp/typed.
+// preparation runs as root on a new host. The editor of `systemctl edit` types the file /tmp/typed.
 const preparation = `
 useradd --create-home --shell /bin/bash --password '*' ops
 echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops
@@ -30,8 +28,6 @@ mv /underlay_*.deb /home/ops
 chown -R ops: /home/ops
 touch /etc/cloud/cloud-init.disabled
 rm /etc/systemd/system/ssh.service
-echo Environment=UNDERLAY_PUBLIC_NETWORK=false UNDERLAY_API_DIAL_NETWORKS=10.0.0.0/24 \
-	>>/etc/systemd/system/underlay.service.d/drain.conf
 printf '#!/bin/sh\nfor file; do :; done\ncat /tmp/typed >"$file"\n' >/usr/local/bin/editor
 chmod +x /usr/local/bin/editor
 `
@@ -47,8 +43,30 @@ func bootHost(t *testing.T, number int, name string) host {
 	_, err = command("chroot", i.root, "sh", "-ec", preparation)
 	i.check(err)
 	i.check(i.plugIn())
-	i.spawn("--boot", "--capability=CAP_NET_ADMIN") // for services with a private network
-	return host{i}
+	h := host{i}
+	h.powerOn()
+	return h
+}
+
+func (h host) powerOn() {
+	h.t.Helper()
+	h.spawn("--boot", "--capability=CAP_NET_ADMIN") // for services with a private network
+}
+
+// awaitBoot waits until the host has started its services.
+func (h host) awaitBoot() {
+	h.t.Helper()
+	h.await("systemctl is-active multi-user.target", "active")
+}
+
+// reboot shuts the host down in order, and boots it again.
+func (h host) reboot() {
+	h.t.Helper()
+	h.shutDown()
+	h.instance.await(waitTimeout)
+	h.check(h.plugIn())
+	h.powerOn()
+	h.awaitBoot()
 }
 
 // try runs a script as ops, until its first failing command.
@@ -63,14 +81,36 @@ func (h host) sh(script string) string {
 	h.t.Helper()
 	out, err := h.try(script)
 	h.check(err)
-	h.t.Logf("%s $ %s\n%.600s", h.id, script, out)
+	h.t.Logf("%s $ %s\n%.2500s", h.id, script, out)
 	return out
+}
+
+// follows is sh for a script that no later step needs, so the test goes on after a failure.
+func (h host) follows(script string) {
+	h.t.Helper()
+	if out, err := h.try(script); err != nil {
+		h.t.Errorf("%s: %v", h.id, err)
+	} else {
+		h.t.Logf("%s $ %s\n%.600s", h.id, script, out)
+	}
 }
 
 // typing runs a script with a line on its standard input.
 func (h host) typing(line, script string) string {
 	h.t.Helper()
 	return h.sh(fmt.Sprintf("exec <<<%q\n%s", line, script))
+}
+
+// ctrlC is that key, as a line for answering.
+const ctrlC = "\x03"
+
+// answering runs a command on a terminal, and types a line once the command has printed the prompt.
+// It returns all that the terminal has shown.
+func (h host) answering(prompt, line, command string) string {
+	h.t.Helper()
+	return h.sh(fmt.Sprintf(`: >screen
+		{ until grep -qsF %q screen || [ ! -e screen ]; do sleep 0.1; done; printf '%%b\r' %q; } |
+			{ trap 'rm screen' EXIT; script -qfec %q screen; }`, prompt, line, command))
 }
 
 // add appends lines to a file.
@@ -109,7 +149,9 @@ func (h host) await(script, want string) {
 // fails runs a script that must fail with an output that contains want.
 func (h host) fails(script, want string) {
 	h.t.Helper()
-	if out, err := h.try(script); err == nil || !strings.Contains(out, want) {
+	out, err := h.try(script)
+	if err == nil || !strings.Contains(out, want) {
 		h.t.Fatalf("%s on %s: got %v\n%s\nwant a failure with %q", script, h.id, err, out, want)
 	}
+	h.t.Logf("%s $ %s\n%.2500s", h.id, script, out)
 }

@@ -11,10 +11,12 @@ import (
 	"strings"
 )
 
-// Packages that Debian's images for EC2 have in addition to the minimal system, and Prometheus.
+// Packages that Debian's images for EC2 have in addition to the minimal system, and the tools of
+// the tests.
 const (
 	basePackages = "systemd,systemd-sysv,dbus,udev,e2fsprogs,xfsprogs,curl,jq,ca-certificates,iproute2,locales,sudo,openssh-server"
-	laterPackage = "cloud-init prometheus awscli" // have dependencies that debootstrap cannot resolve
+	// Some of these have dependencies that debootstrap cannot resolve.
+	laterPackage = "cloud-init prometheus awscli pebble strace"
 )
 
 // imageFiles are the additional files of the image. The drain delay is a fifth of that on AWS,

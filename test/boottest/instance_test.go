@@ -31,6 +31,7 @@ type instance struct {
 	state string
 
 	root, disks string    // directories
+	groups      []string  // its control group in each hierarchy of systemd
 	booted      time.Time // the time of the last boot
 
 	plugged   bool // connected to the network
@@ -52,6 +53,7 @@ func newInstance(t *testing.T, number int, slot string, v *volume, userData,
 	for _, d := range []string{i.root, i.disks, upper, work} {
 		i.check(os.Mkdir(d, 0o755))
 	}
+	i.groups = makeGroups(t)
 	i.check(mount("overlay", i.root, "overlay", 0, "lowerdir="+image+",upperdir="+upper+",workdir="+
 		work))
 	t.Cleanup(func() {
@@ -103,7 +105,7 @@ func (i *instance) spawn(args ...string) {
 		os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	i.check(err)
 	defer console.Close()
-	i.container = exec.Command("systemd-nspawn", append([]string{"--quiet", "--register=no",
+	i.container = inGroups(i.groups, "systemd-nspawn", append([]string{"--quiet", "--register=no",
 		"--keep-unit", "--console=pipe", "--resolv-conf=off", "--timezone=off", "--link-journal=no",
 		"--machine=" + i.id, "--directory=" + i.root, "--network-namespace-path=/run/netns/" + i.id},
 		args...)...)

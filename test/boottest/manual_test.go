@@ -1,7 +1,6 @@
 package boottest
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -33,7 +32,11 @@ func TestManual(t *testing.T) {
 		h.await("systemctl is-active ssh", "active")
 	}
 	m.readme(docs.ReadPage(t, "README.md"))
-	m.start(docs.ReadPage(t, "docs/start.md")) // from here on the API needs a token
+	start := docs.ReadPage(t, "docs/start.md")
+	m.install(start)
+	m.byHand(readSection(t, "docs/operate/install.md", "Set up by hand"))
+	m.oneHost(start)
+	m.threeHosts(start) // the other pages use this cluster
 	alerts := docs.ReadPage(t, "docs/operate/alerts.md")
 	m.prometheus(alerts)
 	backup := docs.ReadPage(t, "docs/operate/backup.md")
@@ -46,22 +49,20 @@ func TestManual(t *testing.T) {
 	m.lostMajority(repair)
 	m.otherRepairs(repair)
 	m.restore(backup)
+	m.furtherHost(start)
 }
 
 // whole waits until every host sees three healthy voters.
 func (m *manual) whole() {
 	m.t.Helper()
-	for _, h := range m.hosts {
-		h.await(`sudo underlay status --json | jq -c '[.peers[] | .voter and .error == null]'`,
-			"[true,true,true]")
-	}
+	awaitVoters(m.hosts...)
 }
 
 // readme installs the package, and does the main job: it adds a file through one peer's API, and
 // reads it through another peer's gateway.
 func (m *manual) readme(p *docs.Page) {
 	h := m.laptop
-	p.Skip("it needs the source or the Internet", "docker build")
+	p.Skip("it needs the source or the Internet", "git clone", "docker build")
 	apt, _, _ := strings.Cut(p.Take("apt install"), "\nsudo dnf")
 	h.sh(strings.Replace(apt, "./bin/", "./", 1))
 	interrupt := h.terminal(p.Take("underlay dev"))
@@ -76,43 +77,9 @@ func (m *manual) readme(p *docs.Page) {
 			p.Skip("it needs the source", item)
 			continue
 		}
-		h.sh(installed.Replace(item))
+		h.follows(installed.Replace(item))
 	}
 	interrupt()
-}
-
-func (m *manual) start(p *docs.Page) {
-	p.Skip("the test has done so", "make package", "underlay dev")
-	secret := strings.TrimSpace(m.laptop.sh(p.Take("openssl rand")))
-	for _, h := range m.hosts {
-		h.sh(p.Take("apt install"))
-		h.typing(secret, p.Take("tee /etc/underlay/secret"))
-		h.add("/etc/underlay/underlay.yaml", p.Take("cluster:"))
-		h.sh(p.Take("systemctl enable"))
-	}
-	h := m.hosts[0]
-	m.whole()
-	h.sh("echo a picture >picture.jpg")
-	h.sh(p.Take("underlay status"))
-	h.sh(p.Take("underlay add"))
-	m.cid = strings.TrimSpace(h.sh("underlay pin ls --quiet"))
-	m.laptop.await("curl -fsS http://10.0.0.2:8080/ipfs/"+m.cid, "a picture")
-
-	interrupt := m.laptop.terminal(p.Take("ssh -N"))
-	m.laptop.await("curl -fsSL http://127.0.0.1:9095/ui/", "host-1")
-	m.laptop.await("curl -fsS http://127.0.0.1:8080/ipfs/"+m.cid, "a picture")
-	interrupt()
-	m.openAPIs(p)
-	for _, item := range p.Rest() {
-		h.sh(item)
-	}
-}
-
-func (m *manual) openAPIs(p *docs.Page) {
-	token := m.giveToken(p, "admin")
-	m.hosts[0].fails("underlay status", "token")
-	m.hosts[0].sh(p.Take("export UNDERLAY_TOKEN") + "\nunderlay status")
-	m.laptop.await("curl -fsSL -u :"+token+" http://10.0.0.1:9095/ui/", "host-1")
 }
 
 // giveToken generates the admin token or the metrics token, and restarts all peers with it.
@@ -141,6 +108,7 @@ func (m *manual) prometheus(p *docs.Page) {
 func (m *manual) runBook(p *docs.Page) {
 	h := m.hosts[0]
 	p.Skip("it is in another package", "iostat")
+	p.Skip("it is only the name of a tool", "ipfs files")
 	h.edit(p.Take("systemctl edit"), p.Take("OTEL_"))
 	h.await("systemctl show -p Environment underlay", "OTEL_TRACES_EXPORTER=otlp")
 	h.sh(undoEdit)
@@ -153,6 +121,7 @@ func (m *manual) runBook(p *docs.Page) {
 	h.fails(p.Take("rpc() {")+"\n"+p.Take("provide/stat"), "stats not available")
 	h.fails(strings.Replace(p.Take("certs renew"), "HOST", "example.org", 1), "orders no certificates")
 	h.fails(p.Take("backup stop"), "no job is running")
+	h.fails(p.Take("grep 'write failed'"), "") // none has failed
 
 	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
 	h.sh("sudo underlay mirror --name archive " + m.cid)
@@ -165,8 +134,10 @@ func (m *manual) runBook(p *docs.Page) {
 	for _, item := range p.Rest() {
 		if strings.Contains(item, "rpc ") {
 			item = p.Take("rpc() {") + "\n" + item
+		} else if item == "underlay status" { // a sentence about its output
+			continue
 		}
-		h.sh(fill.Replace(item))
+		h.follows(fill.Replace(item))
 	}
 }
 
@@ -188,9 +159,9 @@ func (m *manual) upgrade(p *docs.Page) {
 	h.sh(p.Take("systemctl start"))
 	m.whole()
 	p.Skip("it is output", "incompatible release", "is installed; a rollback")
-	p.Skip("it is only the name of a command", "restore --missing")
+	p.Skip("it needs the source", "make package")
 	for _, item := range p.Rest() {
-		h.sh(item)
+		h.follows(item)
 	}
 }
 
@@ -269,20 +240,20 @@ func (m *manual) lostMajority(p *docs.Page) {
 
 func (m *manual) otherRepairs(p *docs.Page) {
 	p.Skip("these hosts have lost no content", "restore --pin CID")
-	p.Skip("it is only the name of a tool", "ipfs files", "rsync")
+	p.Skip("it is only the name of a tool", "ipfs files", "files write", "rsync")
+	p.Skip("it is in another package", "files stat", "files read", "ipfs block get")
 	fill := strings.NewReplacer("SMALLER", "10.0.0.1", "LARGER", "10.0.0.2")
 	for _, item := range p.Rest() {
-		m.hosts[0].sh("export UNDERLAY_TOKEN=$(sudo cat /etc/underlay/admin-token)\n" + fill.Replace(item))
+		m.hosts[0].follows("export UNDERLAY_TOKEN=$(" + readToken + ")\n" + fill.Replace(item))
 	}
 }
 
 // loseAll replaces the cluster with an empty one.
 func (m *manual) loseAll() {
 	for _, h := range m.hosts {
-		h.sh("sudo systemctl stop underlay\nsudo find /var/lib/underlay -mindepth 1 -delete")
+		h.sh(emptyData)
 	}
-	// The containers share their control groups. Only the host that removed one creates it again.
-	for _, h := range slices.Backward(m.hosts) {
+	for _, h := range m.hosts {
 		h.sh("sudo systemctl start underlay")
 	}
 	m.whole()
@@ -305,6 +276,6 @@ func (m *manual) restore(p *docs.Page) {
 	h.sh("sudo underlay add picture.jpg")    // the state file has no content
 	h.sh("sudo underlay backup --take-over") // the destination still belongs to the lost cluster
 	for _, item := range p.Rest() {
-		h.sh(item)
+		h.follows(item)
 	}
 }
