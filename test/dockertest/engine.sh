@@ -18,6 +18,7 @@ if [ $$ != 1 ]; then
 	# The engine's control groups have the name of that directory, and outlive the namespaces.
 	trap 'rm -rf "$DISK"
 		find /sys/fs/cgroup -depth -type d -path "*/${DISK##*/}*" -delete' EXIT
+	trap 'exit 130' INT TERM # waits for the end of the namespaces
 	DOCKERTEST_DISK=$DISK unshare --mount --net --uts --ipc --pid --mount-proc --kill-child "$0" "$@"
 	exit
 fi

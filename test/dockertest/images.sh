@@ -12,15 +12,15 @@ source test/kubetest/bases.sh
 haproxy=$(awk '$1 == "image:" && $2 ~ /^haproxy:/ {print $2}' deploy/container/ipfs.yaml)
 packages=$(sed -n 's/.*--no-install-recommends \(.*\) \\$/\1/p' "$dockerfile")
 
-# The Dockerfile's apt-get finds its packages in the cache. The variable keeps each peer out of the
-# public network, whatever command starts it.
+# The Dockerfile's apt-get finds its packages in the cache. Whatever command starts a peer, the
+# variables keep it out of the public network, and let it store files on a disk that is 90% full.
 make_offline_debian() {
 	local container
 	container=$(buildah from --pull-never "$debian")
 	buildah run "$container" sh -ec "apt-get update
 		apt-get install -y --download-only --no-install-recommends $packages
 		echo 'Acquire::Retries 0;' >/etc/apt/apt.conf.d/offline" >/dev/null
-	buildah config --env UNDERLAY_PUBLIC_NETWORK=false "$container"
+	buildah config --env UNDERLAY_PUBLIC_NETWORK=false --env UNDERLAY_STORAGE_MAX=5GB "$container"
 	buildah commit --quiet --rm "$container" "$1"
 }
 
@@ -43,7 +43,7 @@ save() {
 	buildah push --quiet "$1" "docker-archive:$file:docker.io/library/$2"
 }
 
-offline=offline-${packages// /-}-$debian
+offline=offline-$(cksum <<<"$debian $packages $(declare -f make_offline_debian)" | tr " " -)
 exists "$offline" || make_offline_debian "$offline"
 exists "$haproxy" || make_haproxy
 save "$offline" "$debian"
