@@ -1,6 +1,7 @@
 package boottest
 
 import (
+	"crypto/rand"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -19,26 +20,24 @@ import (
 // in. It removes them at the end of the test.
 func makeGroups(t *testing.T) (groups []string) {
 	t.Helper()
-	own, err := os.ReadFile("/proc/self/cgroup")
+	current, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
 		t.Fatal(err)
 	}
 	mounts := map[string][]string{"": {".", "unified"}, "name=systemd": {"systemd"}}
-	for line := range strings.Lines(string(own)) {
+	own := "underlay-boot-" + rand.Text() // systemd-nspawn uses the path of one hierarchy in both
+	for line := range strings.Lines(string(current)) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // number, controllers and path
 		for _, name := range mounts[fields[1]] {
 			parent := filepath.Join("/sys/fs/cgroup", name, fields[2])
 			if _, err := os.Stat(filepath.Join(parent, "cgroup.procs")); err != nil {
 				continue
 			}
-			group, err := os.MkdirTemp(parent, "underlay-boot-")
-			if err != nil {
+			group := filepath.Join(parent, own)
+			if err := os.Mkdir(group, 0o755); err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { itest.Eventually(t, waitTimeout, func() error { return removeGroup(group) }) })
-			if err := os.Chmod(group, 0o755); err != nil {
-				t.Fatal(err)
-			}
 			groups = append(groups, group)
 		}
 	}
