@@ -73,8 +73,9 @@ share_go_caches() {
 
 start_engine() {
 	echo '{}' >/run/daemon.json
-	# A relative parent keeps the containers within the caller's limits. Nothing answers at the
-	# address of the name server; without one, Docker would give containers a public one.
+	# A relative parent keeps the containers within the caller's limits; with only version 2 of
+	# control groups, within those of its parent. Nothing answers at the address of the name server;
+	# without one, Docker would give containers a public one.
 	dockerd --config-file /run/daemon.json --data-root "$disk/data" --dns 172.17.0.1 \
 		--exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "${disk##*/}" &>/run/dockerd.log &
 	until docker version &>/dev/null; do
