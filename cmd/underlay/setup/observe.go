@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/underlay/underlay/api"
@@ -80,7 +81,10 @@ func (p *plan) countMembers(ctx context.Context) (int, error) {
 	defer peer.Close()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := peer.Health(ctx); err != nil {
+	switch err := peer.Health(ctx); {
+	case errors.Is(err, syscall.ECONNREFUSED) && !p.service: // only systemd removes all its run files
+		return 0, errNotRunning
+	case err != nil:
 		return 0, err
 	}
 	o, _ := peer.Overview(ctx) // without a credential, their number stays unknown
