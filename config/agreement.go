@@ -49,6 +49,13 @@ func (c Config) Digests() map[string]string {
 	return digests
 }
 
+// SharedDigest returns one digest of public_network and of all settings that must agree.
+func (c Config) SharedDigest() string {
+	sum := sha256.Sum256(fmt.Append(nil, c.Digests(), c.PublicNetwork, c.Cluster.ReplicationMin,
+		c.Cluster.ReplicationMax))
+	return fmt.Sprintf("%x", sum[:6])
+}
+
 // canonicalValue returns the parts of the value, in a form that does not depend on their order.
 func (s Setting) canonicalValue() (parts []string) {
 	if s.value().IsZero() {

@@ -10,8 +10,9 @@ import (
 )
 
 // Set returns the document with the value that a setting has in from, secrets included. All other
-// lines stay as they are. A new setting goes to the end, below the comment. Set refuses a document
-// whose layout would make it change anything else, such as two settings on one line.
+// lines stay as they are, and comments within the old value move above it. A new setting goes to the
+// end, below the comment. Set refuses a document whose layout would make it change anything else,
+// such as two settings on one line.
 func (d Document) Set(path string, from Config, comment string) (Document, error) {
 	before, err := d.Read(nil)
 	if err != nil {
@@ -77,12 +78,40 @@ func withValue(text []byte, path string, value *yaml.Node, comment string) ([]by
 		entry = &yaml.Node{Kind: yaml.SequenceNode, Content: value.Content[len(old.value.Content):]}
 		first, end, indent = lastLine(old.value), lastLine(old.value), old.value.Column-1
 	default:
-		key.Value, key.HeadComment, value.LineComment = old.key.Value, "", old.value.LineComment
 		first, end, indent = old.key.Line-1, lastLine(old.value), old.key.Column-1
 	}
-	fresh, err := render(entry, indent)
 	first, end = min(first, len(lines)), min(end, len(lines)) // YAML knows more kinds of line end
+	if first < end {
+		key.Value, key.HeadComment = old.key.Value, commentsIn(lines[first:end], &doc)
+	}
+	fresh, err := render(entry, indent)
 	return []byte(strings.Join(slices.Replace(lines, first, end, fresh...), "\n") + "\n"), err
+}
+
+// commentsIn returns the comments of a document that end one of these lines.
+func commentsIn(lines []string, doc *yaml.Node) string {
+	var kept []string
+	all := commentsOf(doc)
+	for _, line := range lines {
+		for at := range line {
+			if rest := strings.TrimSpace(line[at:]); line[at] == '#' && slices.Contains(all, rest) {
+				kept = append(kept, rest)
+				break
+			}
+		}
+	}
+	return strings.Join(kept, "\n")
+}
+
+// commentsOf returns each line of the comments in a node.
+func commentsOf(n *yaml.Node) (all []string) {
+	for line := range strings.Lines(n.HeadComment + "\n" + n.LineComment + "\n" + n.FootComment) {
+		all = append(all, strings.TrimSpace(line))
+	}
+	for _, part := range n.Content {
+		all = append(all, commentsOf(part)...)
+	}
+	return all
 }
 
 // findPair returns the entry of a setting, in a section or under a dotted name. Its key is nil if

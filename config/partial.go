@@ -21,11 +21,12 @@ func (d Document) Read(getenv func(string) (string, bool)) (Config, error) {
 	return l.config, cmp.Or(err, l.faults.err())
 }
 
-// ReadFlags is like [Document.Read], for the flags of [BindFlags] alone.
-func ReadFlags(flags *pflag.FlagSet) (Config, error) {
-	l := loader{config: Default(nil), sources: make(map[string]string)}
+// ReadFlags is like [Document.Read], for the environment and the flags of [BindFlags].
+func ReadFlags(flags *pflag.FlagSet, getenv func(string) (string, bool)) (Config, error) {
+	l := loader{config: Default(getenv), sources: make(map[string]string)}
+	l.loadEnv(getenv)
 	l.loadFlags(flags)
-	l.finish(nil)
+	l.finish(getenv)
 	return l.config, l.faults.err()
 }
 

@@ -35,13 +35,16 @@ ipfs: {Addresses: {Swarm: [/ip4/127.0.0.1/tcp/0]}}
 `, c.Name, filepath.Join(t.TempDir(), "data"), c.Gateway.Listen, c.API.Listen, c.Cluster.Listen))}
 }
 
+func (h setUpHost) lookup(name string) (string, bool) {
+	value, ok := map[string]string{config.EnvFile: h.file, "HOME": h.beside("")}[name]
+	return value, ok
+}
+
 // try runs a command on the host, and returns its output.
 func (h setUpHost) try(stdin string, args ...string) (string, bool) {
-	env := map[string]string{config.EnvFile: h.file, "UNDERLAY_API": h.conf.API.Listen,
-		"UNDERLAY_TOKEN_FILE": h.beside("admin-token")}
 	var out bytes.Buffer
 	code := run(h.t.Context(), args, environment{stdin: strings.NewReader(stdin), stdout: &out,
-		stderr: &out, lookup: func(name string) (string, bool) { return env[name], env[name] != "" }})
+		stderr: &out, lookup: h.lookup})
 	return out.String(), code == 0
 }
 
@@ -65,7 +68,7 @@ func (h setUpHost) settings() config.Config {
 // start runs the peer with the host's files, and returns the function that stops it.
 func (h setUpHost) start() (stop func()) {
 	logger := slog.New(slog.NewTextHandler(testWriter{h.t, h.conf.Name}, nil))
-	pr := &process{environment: environment{fatal: failAt(h.t)}, logger: logger,
+	pr := &process{environment: environment{fatal: failAt(h.t), lookup: h.lookup}, logger: logger,
 		settings: newSettings(h.settings(), nil, logger)}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
@@ -121,4 +124,19 @@ func TestOneHostGrowsToThreeAndLosesItsDisk(t *testing.T) {
 			t.Errorf("%s has the status %d, want %d: %v", url, got, want, err)
 		}
 	}
+}
+
+// With bootstrap_expect -1 on too many hosts, the cluster would never form.
+func TestNoFurtherHostBeforeTheClusterHasFormed(t *testing.T) {
+	t.Parallel()
+	c := threeConfigs(t)[0]
+	h := newSetUpHost(t, c)
+	h.run("n\n", "init", "--peers", strings.Join(c.Cluster.Peers, ","))
+	h.start()
+	h.await(1, `"reason"`, "health", "--json")
+	out, ok := h.try("", "peers", "invite", testkit.FreeAddr(t))
+	if ok || !strings.Contains(out, "in no cluster yet") {
+		t.Errorf("a fourth host is invited: %s", out)
+	}
+	h.run("", "peers", "invite", c.Cluster.Peers[1])
 }

@@ -46,6 +46,8 @@ type Peer struct {
 	SelfSigned string `json:"-"`
 	// ConfigFile is the peer's settings file; empty: none, or unknown.
 	ConfigFile string `json:"config_file,omitempty"`
+	// Shared is config.Config.SharedDigest of the settings in use; empty: unknown.
+	Shared string `json:"shared,omitempty"`
 	// Gateway is the gateway's URL. Its host is unspecified if it listens on all addresses.
 	Gateway string `json:"gateway,omitempty"`
 

@@ -53,11 +53,27 @@ func (p *plan) validate() {
 	if err := c.Validate(); err != nil {
 		p.conflicts = append(p.conflicts, err)
 	}
+	p.checkReadable(c)
 	required, _ := c.FileFaults()
 	for _, err := range required {
 		missing, _ := errors.AsType[*fs.PathError](err)
 		if missing == nil || !p.creates(missing.Path) {
 			p.conflicts = append(p.conflicts, err)
+		}
+	}
+}
+
+// checkReadable refuses the operator's files that are certainly closed to the peer's user.
+func (p *plan) checkReadable(c config.Config) {
+	for _, f := range carriedFiles() {
+		path := *f.path(&c)
+		info, err := os.Stat(path)
+		if err != nil || p.uid == -1 || path == p.beside(f.name) && !p.isSetUp() { // see prepareForStart
+			continue
+		}
+		if int(info.Sys().(*syscall.Stat_t).Uid) != p.uid && info.Mode().Perm()&0o044 == 0 {
+			p.conflict("%s: the peer cannot read %s; run \"chown %s %s\"", f.setting, path, systemUser,
+				shellWord(path))
 		}
 	}
 }
@@ -100,7 +116,7 @@ func (p *plan) applyAndStart(ctx context.Context, s *cli.Session) error {
 // prepareForStart gives the peer its directory, the secrets that an operator has put in place, and
 // the right to its ports.
 func (p *plan) prepareForStart() error {
-	if err := p.makeOwnDir(p.now.DataDir); err != nil {
+	if err := p.prepareDataDir(); err != nil {
 		return fmt.Errorf("data_dir: %w", err)
 	}
 	for _, f := range carriedFiles() {
@@ -119,6 +135,25 @@ func (p *plan) prepareForStart() error {
 	removeUnfinished(filepath.Dir(lowPortsFile))
 	return disk.WriteWithAccess(lowPortsFile, []byte(lowPorts), disk.Access{Mode: 0o644, UID: -1,
 		GID: -1})
+}
+
+// prepareDataDir gives the peer's user its directory, and what an operator has prepared in it.
+func (p *plan) prepareDataDir() error {
+	dir := p.now.DataDir
+	if err := p.makeOwnDir(dir); err != nil || p.uid == -1 || datadir.HasPeer(dir) {
+		return err
+	}
+	root, err := os.OpenRoot(dir) // the directory itself may be a link, but none leads out of it
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return fs.WalkDir(root.FS(), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return root.Lchown(name, p.uid, p.gid)
+	})
 }
 
 // makeOpenDir creates a directory that the peer's user can read under any umask, unless it exists.

@@ -53,8 +53,9 @@ func (p *plan) checkData(secret []byte, lostSettings bool) {
 	case err != nil && p.isSetUp():
 		p.conflicts = append(p.conflicts, err)
 	case hasSecret(known, secret) && (p.isSetUp() || lostSettings):
-	case len(known) > 0 && p.isSetUp():
-		p.conflict("%s has a peer of another cluster. %s", dir, p.startOver())
+	case len(known) > 0 && (p.isSetUp() || lostSettings):
+		p.conflict("%s has a peer that does not know this secret: it is of another cluster, or has "+
+			"missed a change of the secret. %s", dir, p.startOver())
 	case len(known) > 0 || err != nil:
 		p.conflict("%s has a peer that \"underlay init\" and \"underlay join\" have not set up. To add "+
 			"hosts to its cluster, run \"underlay peers invite HOST\" here. If it is a member that has "+

@@ -61,14 +61,25 @@ func settingsPath(s *cli.Session, flag string) (string, error) {
 	return systemFile, nil
 }
 
+// withoutSettings hides the variables of settings in an environment.
+func withoutSettings(getenv func(string) (string, bool)) func(string) (string, bool) {
+	return func(name string) (string, bool) {
+		if strings.HasPrefix(name, "UNDERLAY_") {
+			return "", false
+		}
+		return getenv(name)
+	}
+}
+
 // withHost reads the installation and calls act. Meanwhile no other command of this package changes
-// it.
-func withHost(ctx context.Context, s *cli.Session, configFlag string, act func(*host) error) error {
+// it. getenv is the peer's environment, unless a service has its own.
+func withHost(ctx context.Context, s *cli.Session, configFlag string,
+	getenv func(string) (string, bool), act func(*host) error) error {
 	path, err := settingsPath(s, configFlag)
 	if err != nil {
 		return err
 	}
-	h := &host{file: config.Document{Name: path}, getenv: s.Lookup, system: path == systemFile,
+	h := &host{file: config.Document{Name: path}, getenv: getenv, system: path == systemFile,
 		uid: -1, gid: -1}
 	if h.system && os.Geteuid() != 0 {
 		return cli.Usagef("only root may change %s; run this command with sudo, or name another "+

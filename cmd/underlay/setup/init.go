@@ -59,15 +59,17 @@ func InitCommand(g *cli.Globals) *cobra.Command {
 	cli.SetMainFlags(cmd, settingsAreFlags, "domain", "peers", "public-network", "accept-terms",
 		"gateway-acme-email", "config")
 	return g.LocalCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) (err error) {
-		if err := o.read(cmd); err != nil {
+		if err := o.read(cmd, s); err != nil {
 			return err
 		}
-		return withHost(ctx, s, *file, func(h *host) error { return initHost(ctx, s, h, o) })
+		return withHost(ctx, s, *file, withoutSettings(s.Lookup), func(h *host) error {
+			return initHost(ctx, s, h, o)
+		})
 	})
 }
 
 // read checks the flags, and reads the settings among them.
-func (o *initOptions) read(cmd *cobra.Command) (err error) {
+func (o *initOptions) read(cmd *cobra.Command, s *cli.Session) (err error) {
 	isHost := false
 	o.domain, isHost = parse.Host(o.domain)
 	switch {
@@ -78,12 +80,14 @@ func (o *initOptions) read(cmd *cobra.Command) (err error) {
 	case o.acceptTerms && o.domain == "":
 		return cli.Usagef("--accept-terms needs --domain")
 	}
-	o.settings, err = readFlags(cmd)
+	o.settings, err = readFlags(cmd, s)
 	return err
 }
 
-func readFlags(cmd *cobra.Command) (config.Config, error) {
-	c, err := config.ReadFlags(cmd.Flags())
+// readFlags returns the settings of the command line. They include the shell's variables, which the
+// peer would not see later.
+func readFlags(cmd *cobra.Command, s *cli.Session) (config.Config, error) {
+	c, err := config.ReadFlags(cmd.Flags(), s.Lookup)
 	if err != nil {
 		return c, cli.Usagef("invalid settings:\n%w", err)
 	}
@@ -98,6 +102,7 @@ func initHost(ctx context.Context, s *cli.Session, h *host, o initOptions) error
 		p.takeDomain(o.domain)
 	}
 	if !h.isSetUp() {
+		p.checkOwnEntry(ctx)
 		p.takeDefaults()
 		p.completeFirst()
 	}
@@ -114,11 +119,12 @@ func initHost(ctx context.Context, s *cli.Session, h *host, o initOptions) error
 	r := p.observe(ctx)
 	r.founded = true
 	if len(p.now.Cluster.Peers) > 0 && (len(o.peers) > 0 || !r.Ready) {
-		t, _, err := newTicket(p.now, secret)
+		t, left, err := newTicket(p.now, secret)
 		if err != nil {
 			return err
 		}
 		r.Ticket = t.encode()
+		defer warnOfLeft(s, left)
 	}
 	return r.print(ctx, s, p)
 }
@@ -138,6 +144,16 @@ func (p *plan) takePeers(hosts []string) {
 			p.command("peers invite HOST"), p.startOver())
 	default:
 		p.require("cluster.peers", want, "--peers")
+	}
+}
+
+// checkOwnEntry refuses a list of first members without this host. The others would found a cluster
+// of their own, and a single one would do so again after the loss of its disk.
+func (p *plan) checkOwnEntry(ctx context.Context) {
+	c := p.now.Cluster
+	if len(c.Peers) > 0 && c.BootstrapExpect == 0 && ownEntry(ctx, c) == "" {
+		p.conflict("--peers must list all hosts of the new cluster, but none of %s is this one. Behind "+
+			"a NAT, also name its entry in --cluster-announce", strings.Join(c.Peers, ", "))
 	}
 }
 
@@ -169,6 +185,10 @@ func (p *plan) takeDefaults() {
 func (p *plan) takeSecrets(ctx context.Context) []byte {
 	if !p.isSetUp() || p.now.API.AdminTokenFile != "" {
 		p.suggestFile(adminTokenFile(), newSecret())
+	}
+	if path := p.now.API.AdminTokenFile; p.isSetUp() && p.creates(path) && len(p.now.Cluster.Peers) > 0 {
+		p.conflict("%s is missing, and a new token would differ from that of the other members; copy "+
+			"theirs, or run \"underlay join\" with a ticket of one", path)
 	}
 	known, _ := knownSecrets(p.now.DataDir) // checkData reports the error
 	if len(known) > 0 {

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -113,10 +114,25 @@ func TestOnlyMissingAnswersAreAsked(t *testing.T) {
 	}
 }
 
+// The peer may be started from another shell.
+func TestVariablesOfTheShellAreWritten(t *testing.T) {
+	member := newMember(t, "")
+	for command, stdin := range map[string]string{"init": "", "join": member.invite(hostB)} {
+		m := newMachine(t, "")
+		clean := maps.Clone(m.env)
+		m.env["UNDERLAY_PUBLIC_NETWORK"], m.env["UNDERLAY_CLUSTER_SECRET"] = "false", member.secret()
+		m.ok(stdin, command)
+		if m.env = clean; m.settings().PublicNetwork || m.secret() != member.secret() {
+			t.Errorf("%s writes:\n%s", command, m.read("etc/underlay.yaml"))
+		}
+	}
+}
+
 func TestInitAddsADomainLater(t *testing.T) {
-	m := newMember(t, "")
+	m := newMember(t, "", "--peers", threeHosts)
 	secret := m.secret()
-	m.ok("y\n", "init", "--domain", "ipfs.example.org", "--gateway-tls-listen", "127.0.0.1:0")
+	says(t, m.ok("y\n", "init", "--domain", "ipfs.example.org", "--gateway-tls-listen", "127.0.0.1:0"),
+		"run the same command on each", "not in the ticket")
 	if c := m.settings(); domainOf(c) == "" || !c.API.TLSAutomatic || m.secret() != secret {
 		t.Errorf("the settings are:\n%s", m.read("etc/underlay.yaml"))
 	}

@@ -43,19 +43,24 @@ func InviteCommand(g *cli.Globals) *cobra.Command {
 	}
 	file := addConfigFlag(cmd)
 	return g.LocalCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		return withHost(ctx, s, *file, func(h *host) error {
+		return withHost(ctx, s, *file, s.Lookup, func(h *host) error {
 			p := newPlan(h)
 			in, err := p.invite(ctx, withPort(args[0], portOf(h.conf.Cluster.Listen)))
 			if err != nil {
 				return err
 			}
-			if len(in.Left) > 0 {
-				s.Warn("these settings of this host are not in the ticket; give them to the new one if "+
-					"it needs them: %s", strings.Join(in.Left, ", "))
-			}
+			warnOfLeft(s, in.Left)
 			return s.Result(in, in.Ticket, describeTicket(p, args[0], in.Ticket))
 		})
 	})
+}
+
+// warnOfLeft names the settings that a ticket lacks.
+func warnOfLeft(s *cli.Session, left []string) {
+	if len(left) > 0 {
+		s.Warn("warning: these settings of this host are not in the ticket; set them on a new host "+
+			"that needs them: %s", strings.Join(left, ", "))
+	}
 }
 
 // invite makes this member's settings safe for a cluster with one more host, and returns its ticket.
@@ -73,6 +78,10 @@ func (p *plan) invite(ctx context.Context, entry string) (in invitation, err err
 		want.Cluster.Peers, want.Cluster.BootstrapExpect = union(c.Peers, entry), onlyJoins
 		if err := want.Validate(); err != nil || discover.KindOf(entry) != "" {
 			return in, cli.Usagef("%q is not an address or a name, such as 10.0.0.4 or host-4:9096", entry)
+		}
+		if p.waitsForCluster(ctx) {
+			return in, cli.Usagef("this peer is in no cluster yet; first let %s form it, or run this "+
+				"command on a member", strings.Join(c.Peers, ", "))
 		}
 		own, err := ownAddresses(ctx, c, entry)
 		if err != nil {
@@ -108,6 +117,11 @@ func (p *plan) checkInviter(hasRun bool) error {
 		return errors.New("the stack or the chart adds this cluster's peers; see docs/operate/grow.md")
 	case c.Cluster.Edge:
 		return errors.New("an edge may have settings of its own; run this command on another member")
+	}
+	if peer, _ := p.running(); peer.Shared != "" && peer.Shared != p.now.SharedDigest() {
+		return fmt.Errorf("the running peer has other settings than %s, among those that all members "+
+			"share. Move its flags and variables to that file, or restart it if you have changed the file",
+			p.file.Name)
 	}
 	return p.now.Validate()
 }

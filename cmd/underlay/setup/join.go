@@ -28,11 +28,11 @@ func JoinCommand(g *cli.Globals) *cobra.Command {
 	config.BindFlags(cmd.Flags())
 	cli.SetMainFlags(cmd, settingsAreFlags, "config", "name", "cluster-announce", "cluster-tags")
 	return g.LocalCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		flags, err := readFlags(cmd)
+		flags, err := readFlags(cmd, s)
 		if err != nil {
 			return err
 		}
-		return withHost(ctx, s, *file, func(h *host) error {
+		return withHost(ctx, s, *file, withoutSettings(s.Lookup), func(h *host) error {
 			text, err := readTicket(ctx, s, append(args, "")[0])
 			if err != nil {
 				return err

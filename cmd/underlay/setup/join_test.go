@@ -1,12 +1,16 @@
 package setup
 
 import (
-	"bufio"
+	"io"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/underlay/underlay/config"
 )
 
 // manySettings has each kind of setting that must agree, and some that belong to one host.
@@ -104,6 +108,21 @@ func TestInviteOnAPeerThatWasSetUpByHand(t *testing.T) {
 	}
 }
 
+func TestTicketOpensNothingThatTheMemberGuards(t *testing.T) {
+	for name, change := range map[string]func(*config.Config){
+		"own certificate":     func(c *config.Config) { c.API.TLSCert = "cert.pem" },
+		"client certificates": func(c *config.Config) { c.API.TLSAutomatic, c.API.TLSClientCA = true, "ca.pem" },
+	} {
+		c := newMember(t, "").settings()
+		c.API.Listen, c.S3.Listen, c.Cluster.Listen = "0.0.0.0:9095", "0.0.0.0:9098", "10.0.0.1:7000"
+		change(&c)
+		one, _, err := newTicket(c, newSecret())
+		if err != nil || strings.Contains(one.Settings, "0.0.0.0") || !strings.Contains(one.Settings, "]:7000") {
+			t.Errorf("%s: %v\n%s", name, err, one.Settings)
+		}
+	}
+}
+
 func TestJoinAfterLosingOnlyTheSettings(t *testing.T) {
 	member, m := newMember(t, ""), newMachine(t, "")
 	m.hasRun(member.secret())
@@ -159,17 +178,33 @@ func TestTicketSurvivesItsWay(t *testing.T) {
 		want := ticket{Settings: manySettings + "#qwertzuiop."[:extra]}
 		text := want.encode()
 		wrapped := text[:70] + "\r\n   " + text[70:]
-		pasted, err := readPasted(bufio.NewReader(strings.NewReader("\r" + wrapped + "\r")))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, form := range []string{wrapped, pasted, `{"ticket":"` + text + `","x":1}`,
+		for _, form := range []string{wrapped, `{"ticket":"` + text + `","x":1}`,
 			"Use " + text + ". Bye", "\x1b[200~" + text + "\x1b[201~", text + "\n\nThe end"} {
 			if got, err := parseTicket(form); err != nil || got.Settings != want.Settings {
 				t.Errorf("%q: %v", form, err)
 			}
 		}
 	}
+}
+
+// No line of a slow paste may be left for the shell.
+func TestPromptTakesAWholePaste(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, keys := io.Pipe()
+		defer in.Close()
+		go func() {
+			for _, line := range []string{"\r", "one\r", "two\r", "three"} {
+				if line == "one\r" {
+					<-time.After(time.Minute) // the operator fetches the ticket
+				}
+				_, _ = io.WriteString(keys, line)
+				<-time.After(pasteGap / 2)
+			}
+		}()
+		if text, err := readPasted(t.Context(), in); text != "\rone\rtwo\rthree" || err != nil {
+			t.Errorf("got %q and %v", text, err)
+		}
+	})
 }
 
 func FuzzTicket(f *testing.F) {

@@ -64,7 +64,8 @@ func isOwn(ctx context.Context, c config.Cluster, entry string) bool {
 	defer cancel()
 	ips, _ := net.DefaultResolver.LookupIP(ctx, "ip", hostOf(entry)) // an unknown name leads nowhere
 	local, _ := net.InterfaceAddrs()
-	return slices.ContainsFunc(local, func(a net.Addr) bool {
+	// Debian gives the host's own name a loopback address that no interface has.
+	return slices.ContainsFunc(ips, net.IP.IsLoopback) || slices.ContainsFunc(local, func(a net.Addr) bool {
 		prefix, ok := a.(*net.IPNet)
 		return ok && slices.ContainsFunc(ips, prefix.IP.Equal)
 	})

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,8 +40,8 @@ func (p *plan) observe(ctx context.Context) report {
 		case r.Ready:
 			r.Missing, r.Certificate = nil, p.awaitCertificate(ctx)
 			return r
-		case !r.Running && !p.service, r.Running && len(r.Missing) > 0:
-			r.fault = nil // the operator has a further step to take
+		case !r.Running && !p.service, r.Running && (len(r.Missing) > 0 || p.now.API.TLSClientCA != ""):
+			r.fault = nil // the operator has a further step to take, or only the operator can ask
 			return r
 		case !r.Running && !serviceRuns(ctx):
 			r.fault = serviceFailure(ctx)
@@ -53,23 +54,40 @@ func (p *plan) observe(ctx context.Context) report {
 	}
 }
 
-// connect returns a client of the running peer.
-func (p *plan) connect() (*client.Client, error) {
+// running returns the run file of this host's peer, if it runs.
+func (p *plan) running() (peer runfile.Peer, ok bool) {
 	getenv := p.getenv
 	if p.uid != -1 {
 		getenv = func(name string) (string, bool) { return runtimeDir, name == "XDG_RUNTIME_DIR" }
 	}
-	running := runfile.Find(runfile.Dirs(getenv))
-	i := slices.IndexFunc(running, func(r runfile.Peer) bool { return r.DataDir == p.now.DataDir })
-	if i < 0 {
+	for _, peer := range runfile.Find(runfile.Dirs(getenv)) {
+		if peer.DataDir == p.now.DataDir {
+			return peer, true
+		}
+	}
+	return peer, false
+}
+
+// connect returns a client of the running peer.
+func (p *plan) connect() (*client.Client, error) {
+	peer, ok := p.running()
+	if !ok {
 		return nil, errNotRunning
 	}
-	token := string(p.now.API.AdminToken)
-	if token == "" {
-		token = running[i].Token()
+	return client.New(client.Options{URL: peer.API, TLS: client.TLS{Own: peer.CertFile},
+		Token: cmp.Or(string(p.now.API.AdminToken), peer.Token())})
+}
+
+// waitsForCluster reports whether the peer runs, and is known to be in no cluster yet.
+func (p *plan) waitsForCluster(ctx context.Context) bool {
+	peer, err := p.connect()
+	if err != nil {
+		return false
 	}
-	return client.New(client.Options{URL: running[i].API, Token: token,
-		TLS: client.TLS{Own: running[i].CertFile}})
+	defer peer.Close()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return client.CodeOf(peer.Health(ctx)) == api.CodeNotMember
 }
 
 // countMembers returns the number of members, or why the peer does not take part in its cluster.

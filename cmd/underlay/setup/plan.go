@@ -161,7 +161,6 @@ func commentFor(path string) string {
 
 // takeFlags requires the settings of the command line. Those that name a secret get a copy of it.
 func (p *plan) takeFlags(flags config.Config) {
-	const by = "the command line"
 	for _, name := range []*string{&flags.Gateway.LandingPage, &flags.Gateway.RobotsFile,
 		&flags.Gateway.DenylistDir, &flags.API.TLSCert, &flags.API.TLSKey, &flags.API.TLSClientCA} {
 		if whole, err := filepath.Abs(*name); err == nil && *name != "" {
@@ -170,7 +169,7 @@ func (p *plan) takeFlags(flags config.Config) {
 	}
 	for _, s := range config.Settings() {
 		if flags.IsSet(s.Path) && !isCarried(s.Path) {
-			p.require(s.Path, flags, by)
+			p.require(s.Path, flags, flags.Source(s.Path))
 		}
 	}
 	for _, f := range carriedFiles() {
@@ -178,7 +177,7 @@ func (p *plan) takeFlags(flags config.Config) {
 		if err != nil {
 			p.conflicts = append(p.conflicts, err)
 		} else if data != nil {
-			p.requireFile(f, data, by)
+			p.requireFile(f, data, "the one of the command line")
 		}
 	}
 }

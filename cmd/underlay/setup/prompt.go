@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/term"
 
@@ -97,30 +99,41 @@ func readTicket(ctx context.Context, s *cli.Session, file string) (string, error
 		return "", fmt.Errorf("hide the ticket: %w; name its file instead", err)
 	}
 	fmt.Fprint(s.Stderr, "Paste the ticket, and press Enter. It is not shown: ")
-	text, err := await(ctx, func() (string, error) { return readPasted(bufio.NewReader(in)) })
+	text, err := readPasted(ctx, in)
 	err = errors.Join(err, term.Restore(int(in.Fd()), usual))
 	fmt.Fprintln(s.Stderr)
 	return text, err
 }
 
-// readPasted reads from a raw terminal until a line ends that has some text. It takes the lines that
-// have arrived with that one too, because a shell would otherwise run them.
-func readPasted(in *bufio.Reader) (string, error) {
-	const ctrlC, ctrlD = 3, 4
-	var text []byte
+// pasteGap is the longest pause between the lines of one paste.
+const pasteGap = 700 * time.Millisecond
+
+// readPasted reads from a raw terminal until a line of text has ended, and nothing more arrives. A
+// shell would otherwise run the further lines of a ticket, and keep them in its history. The last
+// read goes on until the process exits.
+func readPasted(ctx context.Context, in io.Reader) (text string, err error) {
+	const ctrlC, ctrlD = "\x03", "\x04"
 	for len(text) < maxTicket {
-		switch b, err := in.ReadByte(); {
-		case b == ctrlC:
+		limit := time.Duration(math.MaxInt64)
+		if strings.ContainsAny(strings.TrimLeft(text, " \r\n"), "\r\n") {
+			limit = pasteGap
+		}
+		wait, cancel := context.WithTimeout(ctx, limit)
+		more, err := await(wait, func() (string, error) {
+			buffer := make([]byte, 4096)
+			n, err := in.Read(buffer)
+			return string(buffer[:n]), err
+		})
+		cancel()
+		switch text += more; {
+		case strings.Contains(more, ctrlC):
 			return "", context.Canceled
-		case b == ctrlD, errors.Is(err, io.EOF):
-			return string(text), nil
+		case strings.Contains(more, ctrlD), errors.Is(err, io.EOF),
+			errors.Is(err, context.DeadlineExceeded):
+			return text, nil
 		case err != nil:
 			return "", err
-		case (b == '\r' || b == '\n') && in.Buffered() == 0 && len(text) > 0:
-			return string(text), nil
-		case len(text) > 0 || b > ' ':
-			text = append(text, b)
 		}
 	}
-	return string(text), nil
+	return text, nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/runfile"
 )
 
 type refusal struct {
@@ -53,6 +54,7 @@ func TestInitRefuses(t *testing.T) {
 	}
 	defer busy.Close()
 	const private, https = "init --public-network=false", " --gateway-tls-listen=127.0.0.1:0 --domain="
+	const own = " --cluster-announce=" + hostB
 	checkRefusals(t, emptyMachine, map[string]refusal{
 		"no answer":        {nil, "", "init", "--public-network=false"},
 		"a script's line":  {nil, "apt update\ny\n", "init", "--public-network=false"},
@@ -61,7 +63,8 @@ func TestInitRefuses(t *testing.T) {
 		"an address":       {nil, "", private + https + "192.0.2.1", "must be a host name"},
 		"an empty domain":  {nil, "", private + https, "must be a host name"},
 		"no hosts":         {nil, "", private + " --peers=", "--peers is empty"},
-		"a host twice":     {nil, "", private + " --peers=" + hostB + "," + hostB, "twice"},
+		"a host twice":     {nil, "", private + own + " --peers=" + hostB + "," + hostB, "twice"},
+		"only the others":  {nil, "", private + " --peers=" + hostB, "none of " + hostB + " is this one"},
 		"another peer":     {nil, "", private + " --api=http://127.0.0.1:1", "files of this machine"},
 		"a bad value":      {nil, "", private + " --cluster-voters=4", "cluster.voters"},
 		"a broken file":    {adds("gateway: ["), "", private, "underlay.yaml"},
@@ -70,15 +73,17 @@ func TestInitRefuses(t *testing.T) {
 			private + https + "a.example.org", "gateway.public_url"},
 		"other hosts": {adds("cluster.peers: [" + hostD + "]"), "", private + " --peers=" + threeHosts,
 			"cluster.peers"},
-		"a variable": {func(m *machine) { m.env["UNDERLAY_PUBLIC_NETWORK"] = "true" }, "", private,
-			"environment variable UNDERLAY_PUBLIC_NETWORK"},
+		"a variable": {func(m *machine) {
+			adds("public_network: true")(m)
+			m.env["UNDERLAY_PUBLIC_NETWORK"] = "false"
+		}, "", "init", "environment variable UNDERLAY_PUBLIC_NETWORK"},
 		"an empty secret": {writes("etc/secret", ""), "", private, "is empty"},
 		"a short secret":  {writes("etc/secret", "abc"), "", private, "64 hexadecimal digits"},
 		"a short token":   {nil, "", private + " --api-admin-token=abc", "at least 32 characters"},
 		"a missing file":  {adds("gateway.landing_page: /nonexistent"), "", private, "landing_page"},
 		"a busy port": {nil, "", private + " --gateway-acme-directory=https://ca.example.org " +
 			"--gateway-tls-listen=" + busy.Addr().String(), "another program listens"},
-		"a running cluster": {nil, "", private + " --peers=" + hostB + "," + busy.Addr().String(),
+		"a running cluster": {nil, "", private + own + " --peers=" + hostB + "," + busy.Addr().String(),
 			`returns by "underlay join"`},
 		"a peer by hand": {func(m *machine) {
 			m.write("etc/secret", string(newSecret()))
@@ -96,7 +101,9 @@ func TestInitRefusesOnAMember(t *testing.T) {
 		"a further host":  {nil, "", "init --peers=" + threeHosts + "," + hostD, "peers invite HOST"},
 		"another network": {nil, "", "init --public-network", "public_network"},
 		"swapped data": {func(m *machine) { m.hasRun(string(newSecret())) }, "", "init",
-			"a peer of another cluster"},
+			"of another cluster"},
+		"a lost token": {func(m *machine) { m.must(os.Remove(m.path("etc/admin-token"))) }, "", "init",
+			"a new token would differ"},
 		"damaged data": {writes("data/cluster/secrets.json", "{"), "", "init", "is damaged"},
 		"nothing left": {func(m *machine) {
 			m.must(os.RemoveAll(m.path("data")))
@@ -134,11 +141,11 @@ func TestJoinRefuses(t *testing.T) {
 		"another network": {adds("public_network: true"), text, "join", "public_network"},
 		"an open gateway": {adds("gateway.without_key: everything"), text, "join", "gateway.without_key"},
 		"an extra rule":   {adds("gateway.allowed_addresses: [10.0.0.0/8]"), text, "join", "allowed_addresses"},
-		"a flag":          {nil, text, "join --public-network", "the command line and the ticket"},
+		"a flag":          {nil, text, "join --public-network", "flag --public-network and the ticket"},
 		"would found":     {adds("cluster.bootstrap_expect: 1"), text, "join", "cluster.bootstrap_expect"},
-		"a peer by hand":  {func(m *machine) { m.hasRun(other) }, text, "join", "have not set up"},
+		"a peer by hand":  {func(m *machine) { m.hasRun(other) }, text, "join", "missed a change"},
 		"after init": {func(m *machine) { m.ok("n", "init"); m.hasRun(m.secret()) }, text, "join",
-			"a peer of another cluster"},
+			"of another cluster"},
 	})
 }
 
@@ -148,10 +155,20 @@ func TestInviteRefuses(t *testing.T) {
 		"never run":   {func(m *machine) { m.must(os.RemoveAll(m.path("data"))) }, "", invite, "no peer has run"},
 		"no settings": {func(m *machine) { m.must(os.RemoveAll(m.path("etc"))) }, "", invite, "does not exist"},
 		"itself":      {nil, "", "invite 127.0.0.1:1", "is this host"},
-		"a URL":       {nil, "", "invite http://10.0.0.4", "is not an address"},
-		"a search":    {nil, "", "invite dns:peers.example.org:9096", "is not an address"},
-		"an edge":     {adds("cluster.edge: true\ncluster.peers: [" + hostC + "]"), "", invite, "an edge"},
-		"a stack":     {adds("cluster.genesis: ssm:/a"), "", invite, "the stack"},
+		"its own name": {func(m *machine) { m.edit("cluster.listen: 127.0.0.1:0", "cluster.listen: :7") },
+			"", "invite 127.0.1.1", "is this host"},
+		"other flags": {func(m *machine) {
+			running := m.settings()
+			running.Gateway.WithoutKey = "nothing"
+			entry, err := runfile.Announce(runfile.Dirs(m.lookup)[0], runfile.Peer{API: "http://" + hostD,
+				DataDir: running.DataDir, Shared: running.SharedDigest()})
+			m.must(err)
+			m.t.Cleanup(func() { m.must(entry.Close()) })
+		}, "", invite, "the running peer has other settings"},
+		"a URL":    {nil, "", "invite http://10.0.0.4", "is not an address"},
+		"a search": {nil, "", "invite dns:peers.example.org:9096", "is not an address"},
+		"an edge":  {adds("cluster.edge: true\ncluster.peers: [" + hostC + "]"), "", invite, "an edge"},
+		"a stack":  {adds("cluster.genesis: ssm:/a"), "", invite, "the stack"},
 		"a variable": {func(m *machine) { m.env["UNDERLAY_CLUSTER_PEERS"] = hostC }, "", invite,
 			"cannot change the environment variable"},
 		"one line": {adds("cluster: {peers: [" + hostC + "], voters: 3}"), "", invite, "a line of its own"},

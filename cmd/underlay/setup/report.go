@@ -213,6 +213,10 @@ func (r report) warnings(p *plan) (all []string) {
 			"must lead to ports 80 and 443 of a member. The cluster keeps trying; see \"underlay certs "+
 			"ls\"", domainOf(c), why))
 	}
+	if p.isSetUp() && len(c.Cluster.Peers) > 0 && c.SharedDigest() != p.conf.SharedDigest() {
+		all = append(all, "all members need these new settings; run the same command on each of them, "+
+			"one at a time")
+	}
 	if cmp.Or(r.Members, len(c.Cluster.Peers)) == 2 {
 		all = append(all, "two members tolerate no failure: while either is down, nothing can be "+
 			"changed. Add a third with \"underlay peers invite HOST\"")

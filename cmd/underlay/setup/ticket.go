@@ -140,6 +140,9 @@ func newTicket(c config.Config, secret []byte) (t ticket, left []string, err err
 	if lists, _ := filepath.Glob(filepath.Join(c.DenylistDir(), "*.deny")); len(lists) > 0 {
 		left = append(left, c.DenylistDir())
 	}
+	if slices.Contains(localListeners(c, true), "cluster.listen") { // entries assume the same port
+		c.Cluster.Listen = net.JoinHostPort("::", portOf(c.Cluster.Listen))
+	}
 	local := localListeners(c, t.Files[adminTokenFile().setting] != nil)
 	doc, defaults := config.Document{Name: "the ticket"}, config.Default(nil)
 	for _, s := range config.Settings() {
@@ -173,7 +176,7 @@ func portableKuboSettings(all config.KuboSettings) (portable config.KuboSettings
 }
 
 // localListeners returns the listeners that another host must not copy: those on one address of this
-// machine, and the open APIs if that host would lack their credential or their certificate.
+// machine, and the open APIs if that host would lack their credential or their certificates.
 func localListeners(c config.Config, hasToken bool) (paths []string) {
 	for _, l := range c.Listeners() {
 		host, _, _ := net.SplitHostPort(l.Addr)
@@ -181,7 +184,7 @@ func localListeners(c config.Config, hasToken bool) (paths []string) {
 		private := !strings.HasPrefix(l.Setting, "gateway.") && l.Setting != "cluster.listen"
 		switch {
 		case host == "localhost" || ip.IsLoopback():
-		case host != "" && !ip.IsUnspecified(), private && c.API.TLSCert != "",
+		case host != "" && !ip.IsUnspecified(), private && c.API.TLSCert+c.API.TLSClientCA != "",
 			!hasToken && slices.Contains(c.ExposedListeners(), l.Setting):
 			paths = append(paths, l.Setting)
 		}
