@@ -10,9 +10,9 @@ import (
 )
 
 // Set returns the document with the value that a setting has in from, secrets included. All other
-// lines stay as they are, and comments within the old value move above it. A new setting goes to the
-// end, below the comment. Set refuses a document whose layout would make it change anything else,
-// such as two settings on one line.
+// lines stay as they are, and comments within the old value move above it. A new setting goes to
+// the end, below the comment. Set refuses a document whose layout would make it change anything
+// else, such as two settings on one line.
 func (d Document) Set(path string, from Config, comment string) (Document, error) {
 	before, err := d.Read(nil)
 	if err != nil {

@@ -155,6 +155,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Collect, Hours: hours.Collect,
 		Settings: d.settings.forConsole, Gateway: gateway, Backups: d.backups,
 		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
-		APIURL: d.automatic.certifiedURL(d.conf.API.Listen), Version: version(), Logger: d.log(logging.API),
+		APIURL: d.automatic.certifiedURL(d.conf.API.Listen), Version: version(),
+		Logger: d.log(logging.API),
 	}, nil
 }

@@ -46,8 +46,8 @@ func cookies(r *http.Request, name string) []*http.Cookie {
 	return r.CookiesNamed(cookieName(r, name))
 }
 
-// checkPageHost refuses the console under a host of Options.ServesPages. The prefix __Host- does not
-// protect cookies there, because it ignores the port. Other requests lose their cookies.
+// checkPageHost refuses the console under a host of Options.ServesPages. The prefix __Host- does
+// not protect cookies there, because it ignores the port. Other requests lose their cookies.
 func (g *Guard) checkPageHost(r *http.Request) (*http.Request, *refusal) {
 	console := strings.HasPrefix(r.URL.Path+"/", consolePath)
 	if g.servesPages == nil || !console && r.Header["Cookie"] == nil {

@@ -14,8 +14,8 @@ import (
 const failureReasons = "\"underlay pin ls --status=error\" has the reasons."
 
 // ownFailures returns the number of a peer's failing pins that missing content does not explain:
-// another peer has them, or the peer reports another cause. That is all of them without a count, and
-// for a peer of the previous release, which reports no causes.
+// another peer has them, or the peer reports another cause. That is all of them without a count,
+// and for a peer of the previous release, which reports no causes.
 func (d draft) ownFailures(p api.PeerOverview) int {
 	if d.count == nil || d.Upgrade != nil && slices.Contains(d.Upgrade.Waiting, p.Name) {
 		return p.Pins.Failed

@@ -37,7 +37,9 @@ func makeGroups(t *testing.T) (groups []string) {
 			if err := os.Mkdir(group, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { itest.Eventually(t, waitTimeout, func() error { return removeGroup(group) }) })
+			t.Cleanup(func() {
+				itest.Eventually(t, waitTimeout, func() error { return removeGroup(group) })
+			})
 			groups = append(groups, group)
 		}
 	}

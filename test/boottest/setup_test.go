@@ -88,8 +88,8 @@ func TestGrowOneHostToThree(t *testing.T) {
 
 const emptyData = "sudo systemctl stop underlay\nsudo find /var/lib/underlay -mindepth 1 -delete"
 
-// loseData empties the data directory of the first host. It returns while it cannot reach the others,
-// which is when it would found a second cluster.
+// loseData empties the data directory of the first host. It returns while it cannot reach the
+// others, which is when it would found a second cluster.
 func loseData(hosts []host, token, cid string) {
 	h, t := hosts[0], hosts[0].t
 	h.sh(emptyData)

@@ -35,8 +35,9 @@ func (pb *pebble) certified(p *Peer) *Peer {
 			return net.Dial(network, strings.Replace(address, certifiedHost, "127.0.0.1", 1))
 		}}
 	return &Peer{Name: p.Name, API: named(p.API), REST: named(p.REST), PSA: named(p.PSA),
-		S3:   named(p.S3),
-		http: &http.Client{Timeout: requestTimeout, Transport: bearerTransport{transport, certifiedToken}}}
+		S3: named(p.S3),
+		http: &http.Client{Timeout: requestTimeout,
+			Transport: bearerTransport{transport, certifiedToken}}}
 }
 
 // issuerAt returns the issuer and serial number of the certificate that a listener has for a name.

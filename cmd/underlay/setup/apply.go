@@ -85,8 +85,9 @@ func (p *plan) creates(path string) bool {
 // changes reports whether the plan has anything to write for the peer.
 func (p *plan) changes() bool { return len(p.files) > 0 || !bytes.Equal(p.doc.Text, p.file.Text) }
 
-// applyAndStart writes the plan, unless it has a conflict, and starts the service. It stops a running
-// service before it writes, so that no killed command leaves a peer running with old settings.
+// applyAndStart writes the plan, unless it has a conflict, and starts the service. It stops a
+// running service before it writes, so that no killed command leaves a peer running with old
+// settings.
 func (p *plan) applyAndStart(ctx context.Context, s *cli.Session) error {
 	p.validate()
 	// A peer that has lost its settings while it runs holds ports that no file names.
@@ -178,8 +179,8 @@ func (p *plan) makeOwnDir(dir string) error {
 	return os.Lchown(dir, p.uid, p.gid)
 }
 
-// removeUnfinished removes the temporary files of a killed command, which may hold a secret. Call it
-// only for a directory of the package: in another one, they may belong to another program.
+// removeUnfinished removes the temporary files of a killed command, which may hold a secret. Call
+// it only for a directory of the package: in another one, they may belong to another program.
 func removeUnfinished(dir string) {
 	left, _ := filepath.Glob(filepath.Join(dir, ".tmp-[0-9]*")) // the pattern is well formed
 	for _, file := range left {

@@ -44,8 +44,15 @@ func (p *plan) sameCluster(a, b []byte) bool {
 	return bytes.EqualFold(a, b) || hasSecret(known, a) && hasSecret(known, b)
 }
 
-// checkData refuses a data directory unless it is unused, or belongs to this installation and to the
-// cluster of the secret. With lostSettings it need only belong to that cluster.
+// hasEarlierSecret reports whether the settings have missed a change of the secret.
+func (p *plan) hasEarlierSecret() bool {
+	known, _ := knownSecrets(p.now.DataDir) // the callers have read both before
+	own, _ := secretFile().read(p.now)
+	return len(known) > 0 && hasSecret(known[1:], own)
+}
+
+// checkData refuses a data directory unless it is unused, or belongs to this installation and to
+// the cluster of the secret. With lostSettings it need only belong to that cluster.
 func (p *plan) checkData(secret []byte, lostSettings bool) {
 	dir := p.now.DataDir
 	known, err := knownSecrets(dir)
@@ -57,9 +64,9 @@ func (p *plan) checkData(secret []byte, lostSettings bool) {
 		p.conflict("%s has a peer that does not know this secret: it is of another cluster, or has "+
 			"missed a change of the secret. %s", dir, p.startOver())
 	case len(known) > 0 || err != nil:
-		p.conflict("%s has a peer that \"underlay init\" and \"underlay join\" have not set up. To add "+
-			"hosts to its cluster, run \"underlay peers invite HOST\" here. If it is a member that has "+
-			"lost its settings, run \"underlay join\" with a ticket of another member. %s", dir,
+		p.conflict("%s has a peer that \"underlay init\" and \"underlay join\" have not set up. If it "+
+			"has lost its settings, run \"underlay join\" with a ticket of another member. If it works, "+
+			"it needs neither, and \"underlay peers invite HOST\" adds hosts to its cluster. %s", dir,
 			p.startOver())
 	case !p.isSetUp():
 		if err := checkUnused(dir); err != nil {

@@ -14,7 +14,8 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// carriedFile is a file that a setting names, and that every member needs. A ticket has its content.
+// carriedFile is a file that a setting names, and that every member needs. A ticket has its
+// content.
 type carriedFile struct {
 	setting string
 	name    string // beside the settings file, unless the setting names another place

@@ -186,7 +186,8 @@ func (p *plan) takeSecrets(ctx context.Context) []byte {
 	if !p.isSetUp() || p.now.API.AdminTokenFile != "" {
 		p.suggestFile(adminTokenFile(), newSecret())
 	}
-	if path := p.now.API.AdminTokenFile; p.isSetUp() && p.creates(path) && len(p.now.Cluster.Peers) > 0 {
+	path := p.now.API.AdminTokenFile
+	if p.isSetUp() && p.creates(path) && len(p.now.Cluster.Peers) > 0 {
 		p.conflict("%s is missing, and a new token would differ from that of the other members; copy "+
 			"theirs, or run \"underlay join\" with a ticket of one", path)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/discover"
+	"github.com/underlay/underlay/peer/datadir"
 )
 
 // onlyJoins is the value of cluster.bootstrap_expect for a peer that never founds a cluster.
@@ -50,6 +51,10 @@ func InviteCommand(g *cli.Globals) *cobra.Command {
 				return err
 			}
 			warnOfLeft(s, in.Left)
+			if p.hasEarlierSecret() {
+				s.Warn("warning: this host's settings have an earlier secret, with which it could not "+
+					"rejoin; copy the one in use from %s", datadir.Paths(p.now.DataDir).SecretFile())
+			}
 			return s.Result(in, in.Ticket, describeTicket(p, args[0], in.Ticket))
 		})
 	})

@@ -98,8 +98,8 @@ func (p *plan) takeAddresses(ticket config.Config) {
 	}
 }
 
-// takeSettings requires the settings that must agree, and suggests the others. A host that is set up
-// gets none, because the operator may have removed them since.
+// takeSettings requires the settings that must agree, and suggests the others. A host that is set
+// up gets none, because the operator may have removed them since.
 func (p *plan) takeSettings(want config.Config) {
 	for _, s := range config.Settings() {
 		agrees := p.now.Agrees(want, s.Path)

@@ -44,8 +44,9 @@ func TestJoinAgreesWithTheMember(t *testing.T) {
 	m := newMachine(t, "s3.buckets: private\n")       // as the package leaves it
 	says(t, m.ok(out, "join"), "tolerate no failure") // it finds the ticket in the whole output
 	theirs, ours := member.settings(), m.settings()
-	if !maps.Equal(theirs.Digests(), ours.Digests()) || ours.PublicNetwork || ours.Cluster.ReplicationMax != 3 ||
-		ours.Gateway.Denylists[0] != theirs.Gateway.Denylists[0] || len(ours.Gateway.TrustedProxies) != 1 ||
+	if !maps.Equal(theirs.Digests(), ours.Digests()) || ours.PublicNetwork ||
+		ours.Cluster.ReplicationMax != 3 || len(ours.Gateway.TrustedProxies) != 1 ||
+		ours.Gateway.Denylists[0] != theirs.Gateway.Denylists[0] ||
 		len(ours.IPFS) != 2 || len(ours.Cluster.Tags)+len(ours.Cluster.Announce) > 0 {
 		t.Errorf("the new host has these settings:\n%s", m.read("etc/underlay.yaml"))
 	}
@@ -87,7 +88,9 @@ func TestTicketHasTheSecretInUse(t *testing.T) {
 	member, m, rotated := newMember(t, ""), newMachine(t, ""), string(newSecret())
 	old := member.secret()
 	member.hasRun(rotated, old)
-	if m.ok(member.invite(hostB), "join"); m.secret() != rotated || member.secret() != old {
+	out := member.ok("", "invite", hostB)
+	says(t, out, "have an earlier secret")
+	if m.ok(out, "join"); m.secret() != rotated || member.secret() != old {
 		t.Error("the new host lacks the new secret, or the member's file was replaced")
 	}
 }

@@ -63,9 +63,11 @@ func isOwn(ctx context.Context, c config.Cluster, entry string) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	ips, _ := net.DefaultResolver.LookupIP(ctx, "ip", hostOf(entry)) // an unknown name leads nowhere
+	if slices.ContainsFunc(ips, net.IP.IsLoopback) {                 // Debian gives the host's name 127.0.1.1
+		return true
+	}
 	local, _ := net.InterfaceAddrs()
-	// Debian gives the host's own name a loopback address that no interface has.
-	return slices.ContainsFunc(ips, net.IP.IsLoopback) || slices.ContainsFunc(local, func(a net.Addr) bool {
+	return slices.ContainsFunc(local, func(a net.Addr) bool {
 		prefix, ok := a.(*net.IPNet)
 		return ok && slices.ContainsFunc(ips, prefix.IP.Equal)
 	})

@@ -26,7 +26,8 @@ const (
 
 var errNotRunning = errors.New("the peer is not running")
 
-// observe waits until the peer takes part in its cluster, if it can do so now, and reports its state.
+// observe waits until the peer takes part in its cluster, if it can do so now, and reports its
+// state.
 func (p *plan) observe(ctx context.Context) report {
 	var r report
 	c := p.now.Cluster

@@ -143,7 +143,8 @@ func (r report) table(p *plan, host string) string {
 	c := p.now
 	local := reachedAt(c.API.Listen, "127.0.0.1")
 	tunnel := "ssh -N -L " + portOf(local) + ":" + local
-	if c.Gateway.PublicURL == "" { // the console's links then lead to its own host
+	// Without a URL, the console's links lead to its own host. Only root may forward a low port.
+	if c.Gateway.PublicURL == "" && !hasLowPort(c) {
 		tunnel += " -L " + portOf(c.Gateway.Listen) + ":" + reachedAt(c.Gateway.Listen, "127.0.0.1")
 	}
 	token := ""
@@ -209,9 +210,9 @@ func (r report) warnings(p *plan) (all []string) {
 		if r.Certificate != nil && r.Certificate.Error != "" {
 			why = cli.Printable(r.Certificate.Error)
 		}
-		all = append(all, fmt.Sprintf("%s has no certificate yet, so HTTPS does not work: %s. The name "+
-			"must lead to ports 80 and 443 of a member. The cluster keeps trying; see \"underlay certs "+
-			"ls\"", domainOf(c), why))
+		all = append(all, fmt.Sprintf("%s has no certificate yet, so HTTPS does not work: %s. The "+
+			"members must reach the authority, and the name must lead to their ports 80 and 443. They "+
+			"keep trying; see \"%sunderlay certs ls\"", domainOf(c), why, p.sudo))
 	}
 	if p.isSetUp() && len(c.Cluster.Peers) > 0 && c.SharedDigest() != p.conf.SharedDigest() {
 		all = append(all, "all members need these new settings; run the same command on each of them, "+

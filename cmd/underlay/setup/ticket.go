@@ -175,8 +175,8 @@ func portableKuboSettings(all config.KuboSettings) (portable config.KuboSettings
 	return portable, left
 }
 
-// localListeners returns the listeners that another host must not copy: those on one address of this
-// machine, and the open APIs if that host would lack their credential or their certificates.
+// localListeners returns the listeners that another host must not copy: those on one address of
+// this machine, and the open APIs if that host would lack their credential or their certificates.
 func localListeners(c config.Config, hasToken bool) (paths []string) {
 	for _, l := range c.Listeners() {
 		host, _, _ := net.SplitHostPort(l.Addr)

@@ -95,8 +95,8 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 	return s, s.use(r)
 }
 
-// Known returns the secrets that a peer has saved in Options.File, the one in use first. The peer may
-// be running.
+// Known returns the secrets that a peer has saved in Options.File, the one in use first. The peer
+// may be running.
 func Known(file string) ([][]byte, error) {
 	var r ring
 	raw, err := os.ReadFile(file)
