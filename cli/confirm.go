@@ -14,21 +14,34 @@ func (s *Session) Terminal() (in *os.File, ok bool) {
 	return in, ok && IsTerminal(in) && IsTerminal(s.Stdout) && IsTerminal(s.Stderr) && s.HumanOutput()
 }
 
-// ReadYes reads a line, and returns an error unless it is "y" or "yes". If ctx ends first, ReadYes
-// returns, but its goroutine keeps waiting for the line.
-func ReadYes(ctx context.Context, in io.Reader) error {
-	response := make(chan string, 1)
+// AwaitInput returns the result of read, or the error of ctx. After that error, read goes on until
+// the process exits.
+func AwaitInput(ctx context.Context, read func() (string, error)) (string, error) {
+	type result struct {
+		text string
+		err  error
+	}
+	done := make(chan result, 1)
 	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // on a read error, use the text read so far
-		response <- strings.ToLower(strings.TrimSpace(line))
+		text, err := read()
+		done <- result{text, err}
 	}()
 	select {
 	case <-ctx.Done():
-		return ctx.Err()
-	case line := <-response:
-		if line != "y" && line != "yes" {
-			return Usagef("not confirmed; nothing was changed")
-		}
-		return nil
+		return "", ctx.Err()
+	case r := <-done:
+		return r.text, r.err
 	}
+}
+
+// ReadYes reads a line, and returns an error unless it is "y" or "yes".
+func ReadYes(ctx context.Context, in io.Reader) error {
+	line, err := AwaitInput(ctx, func() (string, error) {
+		line, _ := bufio.NewReader(in).ReadString('\n') // on a read error, use the text read so far
+		return strings.ToLower(strings.TrimSpace(line)), nil
+	})
+	if err == nil && line != "y" && line != "yes" {
+		return Usagef("not confirmed; nothing was changed")
+	}
+	return err
 }

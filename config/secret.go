@@ -1,6 +1,7 @@
 package config
 
 import (
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/hex"
 	"fmt"
@@ -25,6 +26,13 @@ const secretBytes = 32
 // after a conversion to string, and in an unexported struct field, where fmt cannot call its
 // methods.
 type Secret string
+
+// NewSecret returns a random secret, which also suits as a token.
+func NewSecret() Secret {
+	fresh := make([]byte, secretBytes)
+	_, _ = rand.Read(fresh) // never fails
+	return Secret(hex.EncodeToString(fresh))
+}
 
 // Bytes returns the 32 bytes of the secret. It fails unless the secret has 64 hexadecimal digits.
 // The error does not contain it.

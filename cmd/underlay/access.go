@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -45,18 +43,11 @@ func (t *tokens) createAdmin(conf config.Config) error {
 	if t.admin != "" || !conf.API.RequireToken {
 		return nil
 	}
-	t.admin = config.Secret(newSecret())
+	t.admin = config.NewSecret()
 	if err := disk.WritePrivate(ownTokenFile(conf), []byte(t.admin+"\n")); err != nil {
 		return fmt.Errorf("save admin token: %w", err)
 	}
 	return nil
-}
-
-// newSecret returns 32 random bytes as hexadecimal digits.
-func newSecret() string {
-	fresh := make([]byte, 32)
-	_, _ = rand.Read(fresh) // never fails
-	return hex.EncodeToString(fresh)
 }
 
 // ownTokenFile returns the admin token file that the peer's user can use from the command line, or

@@ -17,7 +17,7 @@ import (
 
 // "underlay config" reports the faults that would stop a peer, and never prints a secret.
 func TestConfigChecksFiles(t *testing.T) {
-	dir, secret := t.TempDir(), newSecret()
+	dir, secret := t.TempDir(), string(config.NewSecret())
 	for name, text := range map[string]string{"empty": "", "short": "abc", "good": secret,
 		"latin1": "caf\xe9"} {
 		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
@@ -78,7 +78,7 @@ func TestConfigWarnsOfEveryMissingFile(t *testing.T) {
 }
 
 func TestConfigFormats(t *testing.T) {
-	secret := newSecret()
+	secret := string(config.NewSecret())
 	printed := func(flags ...string) string {
 		var out bytes.Buffer
 		run(t.Context(), append([]string{"config", "--name=007", "--cluster-secret", secret}, flags...),

@@ -123,7 +123,7 @@ func TestDevAppliesTheSecret(t *testing.T) {
 		if err != nil || string(conf.Cluster.Secret) != secret {
 			t.Errorf("%s: the peer has another secret, %v", name, err)
 		}
-		testkit.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(newSecret()), 0o600))
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(string(config.NewSecret())), 0o600))
 		if err := again.prepare(); err == nil || !strings.Contains(err.Error(), "another secret") {
 			t.Errorf("%s, in the directory of another cluster: %v", name, err)
 		}

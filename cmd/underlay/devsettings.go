@@ -86,7 +86,7 @@ func devSecret(dir string, settings config.Cluster) (string, error) {
 	}
 	secret := string(given)
 	if secret == "" {
-		secret = newSecret()
+		secret = string(config.NewSecret())
 	}
 	if err := os.WriteFile(path, []byte(secret), 0o600); err != nil {
 		return "", fmt.Errorf("save cluster secret: %w", err)

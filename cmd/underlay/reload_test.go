@@ -130,7 +130,7 @@ func TestSecretDiffers(t *testing.T) {
 	dir, inUse := t.TempDir(), []byte(strings.Repeat("\x11", 32))
 	if err := errors.Join(syscall.Mkfifo(dir+"/pipe", 0o600),
 		os.WriteFile(dir+"/same", []byte(strings.Repeat("11", 32)), 0o600),
-		os.WriteFile(dir+"/other", []byte(newSecret()), 0o600)); err != nil {
+		os.WriteFile(dir+"/other", []byte(string(config.NewSecret())), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]bool{"": false, dir + "/pipe": false, dir + "/same": false,

@@ -39,8 +39,8 @@ func (p *plan) validate() {
 	if len(p.conflicts) > 0 { // further faults may only be their consequences
 		return
 	}
-	// The files that are still to be created cannot be read. The two secrets among them are checked
-	// like those that the settings hold themselves.
+	// The files that are still to be created cannot be read. The secret and the admin token among
+	// them are checked as inline values instead.
 	c := p.now
 	for _, f := range p.files {
 		switch secret := config.Secret(bytes.TrimSpace(f.data)); f.path {
@@ -138,7 +138,7 @@ func (p *plan) prepareForStart() error {
 		GID: -1})
 }
 
-// prepareDataDir gives the peer's user its directory, and what an operator has prepared in it.
+// prepareDataDir gives the peer's user its directory, and any files that are prepared in it.
 func (p *plan) prepareDataDir() error {
 	dir := p.now.DataDir
 	if err := p.makeOwnDir(dir); err != nil || p.uid == -1 || datadir.HasPeer(dir) {

@@ -2,8 +2,6 @@ package setup
 
 import (
 	"bytes"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -129,9 +127,4 @@ func (p *plan) requireFile(f carriedFile, data []byte, by string) {
 		f.setting, place, by)
 }
 
-// newSecret returns 32 random bytes as hexadecimal digits.
-func newSecret() []byte {
-	fresh := make([]byte, 32)
-	_, _ = rand.Read(fresh) // never fails
-	return hex.AppendEncode(nil, fresh)
-}
+func newSecret() []byte { return []byte(config.NewSecret()) }

@@ -95,7 +95,7 @@ func (m *machine) lookup(name string) (string, bool) {
 	return value, ok
 }
 
-// settings returns what the peer would read.
+// settings returns the peer's settings.
 func (m *machine) settings() config.Config {
 	m.t.Helper()
 	c, err := config.Load(config.LoadOptions{Getenv: m.lookup})

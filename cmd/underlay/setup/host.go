@@ -33,7 +33,7 @@ const marker = `# Set up by "underlay init" or "underlay join", which look for t
 // host is the installation of a peer on this machine, as a command has found it.
 type host struct {
 	file config.Document // without text if there is no file yet
-	conf config.Config   // what the peer reads from the file and its environment
+	conf config.Config   // the peer's settings, from the file and its environment
 	// getenv reads the peer's environment.
 	getenv func(string) (string, bool)
 	// system is set for the package's settings file.

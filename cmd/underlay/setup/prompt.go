@@ -17,26 +17,6 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// await returns the result of read, or the error of ctx. After that error, read goes on until the
-// process exits.
-func await(ctx context.Context, read func() (string, error)) (string, error) {
-	type result struct {
-		text string
-		err  error
-	}
-	done := make(chan result, 1)
-	go func() {
-		text, err := read()
-		done <- result{text, err}
-	}()
-	select {
-	case <-ctx.Done():
-		return "", ctx.Err()
-	case r := <-done:
-		return r.text, r.err
-	}
-}
-
 // terminal returns standard input, if it is a terminal.
 func terminal(s *cli.Session) (in *os.File, ok bool) {
 	in, ok = s.Stdin.(*os.File)
@@ -57,7 +37,7 @@ func (a asker) yes(ctx context.Context, explanation, question, flags string) (bo
 	fmt.Fprintln(a.s.Stderr, cli.Wrap(explanation, reportWidth))
 	for {
 		fmt.Fprint(a.s.Stderr, question+" [y/n] ")
-		line, err := await(ctx, func() (string, error) { return a.in.ReadString('\n') })
+		line, err := cli.AwaitInput(ctx, func() (string, error) { return a.in.ReadString('\n') })
 		if !interactive || err != nil {
 			fmt.Fprintln(a.s.Stderr)
 		}
@@ -88,7 +68,7 @@ func readTicket(ctx context.Context, s *cli.Session, file string) (string, error
 		}
 		return string(text), nil
 	case !interactive:
-		return await(ctx, func() (string, error) {
+		return cli.AwaitInput(ctx, func() (string, error) {
 			text, err := io.ReadAll(io.LimitReader(s.Stdin, maxTicket))
 			return string(textfile.ToUTF8(text)), err
 		})
@@ -119,7 +99,7 @@ func readPasted(ctx context.Context, in io.Reader) (text string, err error) {
 			limit = pasteGap
 		}
 		wait, cancel := context.WithTimeout(ctx, limit)
-		more, err := await(wait, func() (string, error) {
+		more, err := cli.AwaitInput(wait, func() (string, error) {
 			buffer := make([]byte, 4096)
 			n, err := in.Read(buffer)
 			return string(buffer[:n]), err
