@@ -64,7 +64,8 @@ func testMirrorCommands(t *testing.T, c *Cluster) {
 func TestOversizedPinSuggestsAMirror(t *testing.T) {
 	t.Parallel()
 	origin := Start(t, "--peers", "1").Peers[0]
-	cid := origin.mustAdd(t, testkit.Noise(1, 6<<20), "")
+	// A peer can exceed storage.max by the blocks that it is writing, and it fetches 8 MiB at once.
+	cid := origin.mustAdd(t, testkit.Noise(1, 24<<20), "")
 	c := Start(t, "--peers", "1", "--config", settingsFile(t,
 		fmt.Sprintf("storage.max: 4MiB\nfetch.gateways: [%q]\n", origin.Gateway)))
 	u, want := c.shell(), "mirror "+cid
