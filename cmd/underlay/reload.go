@@ -22,6 +22,7 @@ import (
 type settings struct {
 	current atomic.Pointer[config.Config]
 	latest  atomic.Pointer[config.Config] // includes values that need a restart
+	shared  atomic.Pointer[string]        // the SharedDigest of current, which is read every second
 	read    func() (config.Config, error)
 	logger  *slog.Logger
 }
@@ -32,9 +33,14 @@ type preparer func(was, now config.Config) (use func(), err error)
 func newSettings(conf config.Config, read func() (config.Config, error),
 	logger *slog.Logger) *settings {
 	s := &settings{read: read, logger: logger}
-	s.current.Store(&conf)
-	s.latest.Store(&conf)
+	s.store(conf, conf)
 	return s
+}
+
+func (s *settings) store(current, latest config.Config) {
+	s.current.Store(&current)
+	s.latest.Store(&latest)
+	s.shared.Store(new(current.SharedDigest()))
 }
 
 // drainDelay returns how long the listeners stay open after shutdown begins.
@@ -98,8 +104,7 @@ func (s *settings) reload(prepare preparer) {
 		s.refuse(err)
 		return
 	}
-	s.current.Store(&now)
-	s.latest.Store(&next)
+	s.store(now, next)
 	use()
 	s.logger.Info("reloaded the settings and the files that they name", "changed", changed)
 	if len(waiting) > 0 {

@@ -49,7 +49,7 @@ func (d *daemon) runFileContent() runfile.Peer {
 		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: d.clusterID(),
 		API:      apiScheme(conf) + localAddr(d.listeners.api.Addr()),
 		CertFile: absolute(conf.API.TLSCert), TokenFile: absolute(ownTokenFile(conf)),
-		ConfigFile: absolute(conf.File()), Shared: conf.SharedDigest(),
+		ConfigFile: absolute(conf.File()), Shared: *d.settings.shared.Load(),
 		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+d.listeners.gateway.Addr().String()),
 	}
 	if d.automatic != nil {

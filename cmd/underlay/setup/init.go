@@ -74,7 +74,7 @@ func (o *initOptions) read(cmd *cobra.Command, s *cli.Session) (err error) {
 	o.domain, isHost = parse.Host(o.domain)
 	switch {
 	case cmd.Flags().Changed("domain") && !isHost:
-		return cli.Usagef("--domain must be a host name such as ipfs.example.org, without https://")
+		return cli.Usagef("--domain must be a host name such as ipfs.example.org")
 	case cmd.Flags().Changed("peers") && len(o.peers) == 0:
 		return cli.Usagef("--peers is empty; is a variable of the shell not set?")
 	case o.acceptTerms && o.domain == "":
