@@ -16,8 +16,8 @@ func threePeers(o operator) {
 	o.removeImage()
 	o.Run(up)
 	o.Dir += "/deploy/container"
-	token := o.Run(line(page, "admin-token"))
-	o.Await(line(page, "underlay status"), "peer3")
+	token := o.Run(line(page, "secrets/admin-token"))
+	o.Await(line(page, "peer1 underlay status"), "peer3")
 	o.serves("127.0.0.1:9195", token, "127.0.0.1:8280")
 
 	// The link has the published port, and not the container's address.
@@ -34,7 +34,7 @@ func threePeers(o operator) {
 	o.update(c, page.Take("docker compose build"), "peer1 peer2 peer3")
 
 	o.Run(line(page, "compose down") + "\ndocker compose up --wait")
-	o.Prints(line(page, "admin-token"), token)
+	o.Prints(line(page, "secrets/admin-token"), token)
 	c.readAll()
 }
 
