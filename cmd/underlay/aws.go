@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/ownsettings"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // awsCommand replaces the AWS command line in the boot scripts.

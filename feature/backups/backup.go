@@ -17,8 +17,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"

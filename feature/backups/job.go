@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // job is the record of a job. api.BackupJob explains most fields.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/backups/repository"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // chain returns snapshots for words such as "1a". The digit is the ID, and the letter the cluster.

@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/access"

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/link"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/proxy/fault"

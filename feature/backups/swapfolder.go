@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // swappableFolder is a folder.Folder whose underlying folder can be replaced while it is in use,

@@ -12,8 +12,8 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/test/testkit"
 )
 

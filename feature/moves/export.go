@@ -15,9 +15,9 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // listPattern matches export lists. Exports with different filters write differently named lists,

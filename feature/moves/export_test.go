@@ -11,8 +11,8 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )

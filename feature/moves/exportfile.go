@@ -17,7 +17,7 @@ import (
 	"github.com/ipld/go-car/v2"
 	"github.com/ipld/go-car/v2/storage"
 
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/peer/ipfs"
 	stored "github.com/underlay/underlay/peer/ipfs/blocks"

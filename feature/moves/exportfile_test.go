@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // narrowFolder refuses its first files as too large.

@@ -19,8 +19,8 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/webget"
 )

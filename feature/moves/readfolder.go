@@ -16,8 +16,8 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 )
 

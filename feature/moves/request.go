@@ -15,8 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/weburl"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"

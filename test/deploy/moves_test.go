@@ -17,7 +17,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/test/testkit"
 )
 

@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/cli"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/movescli"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 

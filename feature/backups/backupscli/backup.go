@@ -14,9 +14,9 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/backup"
 )

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // Options configure a Repository.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/folder"
 )
 
 const (
