@@ -35,6 +35,10 @@ type Vitals struct {
 	// Traffic is nil unless the peer limits its traffic to outsiders.
 	Traffic *TrafficVitals `json:"traffic,omitempty"`
 
+	// Cold is nil without the setting storage.cold. With it, Disk describes all of the peer's
+	// content, and the space that storage.cold_max allows.
+	Cold *ColdVitals `json:"cold,omitempty"`
+
 	// SetAside lists directories of consensus data from before this peer rejoined as a new member. The
 	// data is damaged or, with ForeignMark in the name, holds changes that the cluster has lost.
 	SetAside []string `json:"set_aside,omitempty"`

@@ -175,6 +175,7 @@ const (
 	AlertElections   = "elections"   // late heartbeats cause many elections
 	AlertMirrors     = "mirrors"     // a mirror or a published list has a problem
 	AlertTraffic     = "traffic"     // a peer's allowance of traffic is low or spent
+	AlertCold        = "cold"        // the place of a peer's cold packs has a problem
 )
 
 // Verdict summarizes the state of the cluster in words.

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -24,7 +23,7 @@ type Backup struct {
 
 func (b *Backup) rows() []Setting {
 	return []Setting{
-		live(&b.To, "backup.to", "", optional(destinationProblem),
+		live(&b.To, "backup.to", "", optional(placeProblem("backup")),
 			"Destination: a directory on another machine's disk, or s3://BUCKET/PREFIX; empty: no backups."),
 		live(&b.Every, "backup.every", "1h0m0s", checkNotNegative,
 			"Time between two backups; 0s: only on request."),
@@ -64,27 +63,7 @@ func rateProblem(text string) string {
 		fmt.Sprintf("must be a size such as 10MB, or 0, is %q", text))
 }
 
-func destinationProblem(place string) string {
-	bucket, isBucket := strings.CutPrefix(place, "s3://")
-	bucket, _, _ = strings.Cut(bucket, "/")
-	if isBucket && strings.Contains(bucket, "@") {
-		return "must not have a key; use backup.s3_key and backup.s3_secret"
-	}
-	return unless(isBucket && bucket != "" || filepath.IsAbs(place),
-		fmt.Sprintf("must be an absolute path or s3://BUCKET/PREFIX, is %q", weburl.URL(place)))
-}
-
-func (b Backup) check(fs *faults, dataDir string) {
-	data, _ := filepath.Abs(dataDir) // an empty result matches nothing
-	below, err := filepath.Rel(data, b.To)
-	switch {
-	case filepath.IsAbs(b.To) && err == nil && filepath.IsLocal(below):
-		fs.note("backup.to", "must be outside data_dir, or it is lost together with this peer")
-	case (b.S3Key == "") != (b.S3Secret == ""):
-		fs.note("backup.s3_secret", "and backup.s3_key must be set together")
-	case b.S3Endpoint != "" && b.S3Key == "":
-		fs.note("backup.s3_endpoint", "needs backup.s3_key; the machine's credentials go only to AWS")
-	case string(b.S3Endpoint)+b.S3Region+b.S3Key != "" && !strings.HasPrefix(b.To, "s3://"):
-		fs.note("backup.to", "must be s3://BUCKET/PREFIX for the settings backup.s3_*")
-	}
+func (b Backup) place() place {
+	return place{section: "backup", setting: "backup.to", name: b.To, endpoint: b.S3Endpoint,
+		region: b.S3Region, key: b.S3Key, secret: b.S3Secret}
 }

@@ -209,13 +209,6 @@ func lookup(getenv func(string) (string, bool), key string) (string, bool) {
 	return getenv(key)
 }
 
-// Storage bounds the stored blocks.
-type Storage struct {
-	Max         string
-	Cache       string
-	VerifyEvery time.Duration
-}
-
 // DenylistDir returns the directory of the operator's denylists.
 func (c Config) DenylistDir() string {
 	return cmp.Or(c.Gateway.DenylistDir, filepath.Join(c.DataDir, "denylists"))

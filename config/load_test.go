@@ -51,7 +51,7 @@ func TestDefault(t *testing.T) {
 			RepinAfter: 30 * time.Minute, PinWorkers: 8,
 		},
 		Backup:  Backup{Every: time.Hour, KeepLast: 24, KeepDaily: 30, CheckEvery: 30 * 24 * time.Hour},
-		Storage: Storage{Max: "90%", VerifyEvery: 30 * 24 * time.Hour},
+		Storage: Storage{Max: "90%", VerifyEvery: 30 * 24 * time.Hour, ColdMax: "10TB"},
 		Log:     Log{Level: "info", Format: "text"},
 	}
 	c.sources = nil

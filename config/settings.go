@@ -75,11 +75,13 @@ func (c Config) Reload(next Config) (now Config, changed, waiting []string) {
 	now.sources = next.sources
 	// A running listener cannot turn TLS on or off, or change the source of its certificates.
 	togglesTLS := c.API.HasTLS() != next.API.HasTLS() || c.API.TLSAutomatic != next.API.TLSAutomatic
+	togglesCold := (c.Storage.Cold == "") != (next.Storage.Cold == "")
 	wanted := next.table()
 	for i, s := range now.table() {
 		switch value := wanted[i].value(); {
 		case equalValues(s.value(), value):
-		case !s.Live, togglesTLS && strings.HasPrefix(s.Path, "api.tls_"):
+		case !s.Live, togglesTLS && strings.HasPrefix(s.Path, "api.tls_"),
+			togglesCold && s.Path == "storage.cold_max":
 			waiting = append(waiting, s.Path)
 		default:
 			s.value().Set(value)

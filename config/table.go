@@ -8,7 +8,8 @@ import "slices"
 func (c *Config) table() []Setting {
 	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
 		c.Gateway.accessRows(), c.Gateway.contentRows(), c.apiRows(), c.clusterRows(),
-		c.Backup.rows(), c.Mirror.rows(), c.Traffic.rows(), c.localRows())
+		c.Backup.rows(), c.Mirror.rows(), c.Traffic.rows(), c.Fetch.rows(), c.Storage.rows(),
+		c.localRows())
 }
 
 func (c *Config) processRows() []Setting {
@@ -302,18 +303,16 @@ func (c *Config) clusterRows() []Setting {
 	}
 }
 
-func (c *Config) localRows() []Setting {
+func (f *Fetch) rows() []Setting {
 	return []Setting{
-		live(&c.Fetch.Gateways, "fetch.gateways", "", checkGateways,
+		live(&f.Gateways, "fetch.gateways", "", checkGateways,
 			"URLs of other gateways to ask for blocks that no member has, such as "+
 				"https://ipfs.example.org. Their blocks are verified. See docs/reference/gateway.md."),
-		live(&c.Storage.Max, "storage.max", "90%", checkSpace,
-			"Space for stored content: a size such as 200GB, or how full the volume may get, such as 90%."),
-		live(&c.Storage.Cache, "storage.cache", "", optional(sizeProblem),
-			"Space for content that is only cached for the gateway, such as 50GB; empty: all that pins and "+
-				"files leave."),
-		live(&c.Storage.VerifyEvery, "storage.verify_every", "720h0m0s", checkNotNegative,
-			"Period in which every stored block is checked once; 0s: only on request."),
+	}
+}
+
+func (c *Config) localRows() []Setting {
+	return []Setting{
 		live(&c.Log.Level, "log.level", "info", oneOf("debug", "info", "warn", "error"),
 			"Minimum level of this program's log lines: debug, info, warn or error. Libraries log only "+
 				"errors."),

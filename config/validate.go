@@ -23,7 +23,8 @@ func (c Config) check() faults {
 	c.Access.OIDC.check(&fs)
 	c.checkReplication(&fs)
 	c.checkBitswapServer(&fs)
-	c.Backup.check(&fs, c.DataDir)
+	c.Backup.place().check(&fs, c.DataDir)
+	c.checkCold(&fs)
 	fs.locate(c.sources)
 	return fs
 }

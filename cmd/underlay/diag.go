@@ -78,7 +78,7 @@ func (d *daemon) report(conf config.Config, cpu time.Duration) diag.Report {
 // the log.
 func (d *daemon) secrets(conf config.Config) []string {
 	found := []string{string(d.tokens.admin), string(d.tokens.metrics),
-		string(conf.Backup.S3Secret)}
+		string(conf.Backup.S3Secret), string(conf.Storage.S3Secret)}
 	if secret, err := conf.Cluster.ReadSecret(); err == nil {
 		found = append(found, string(secret))
 	}

@@ -154,6 +154,9 @@ func configCommand(env environment) *cobra.Command {
 				env.warnOfDefaults(cmd.Flags().NFlag() > 0)
 			}
 			env.warnOfKuboSettings(conf)
+			for _, warning := range conf.Warnings() {
+				env.warn(warning)
+			}
 			err = errors.Join(err, env.checkFiles(conf), env.checkKuboVariables(conf))
 			return errors.Join(printed, wrongSettings(err))
 		},

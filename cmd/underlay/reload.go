@@ -152,9 +152,17 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 		d.useGateways(now)
 		useGateway()
 		d.peer.AnnounceGateway(d.gateway.Provider())
-		d.warnOfKuboSettings()
+		d.warnOfSettings()
 		syncs.Notify(d.reloaded)
 	}, err
+}
+
+// warnOfSettings logs the settings that are unsafe, or have no effect.
+func (d *daemon) warnOfSettings() {
+	for _, warning := range d.settings.current.Load().Warnings() {
+		d.logger.Warn("a setting is unsafe", "reason", warning)
+	}
+	d.warnOfKuboSettings()
 }
 
 // prepareAccess reads the tokens and certificates again.

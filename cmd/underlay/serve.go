@@ -144,7 +144,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("read the node's settings: %w", err)
 	}
-	d.warnOfKuboSettings()
+	d.warnOfSettings()
 	d.openPurges()
 	if err := d.openCoreAPIs(ctx); err != nil {
 		return err

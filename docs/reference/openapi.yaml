@@ -2181,6 +2181,29 @@ components:
             On the leader: by ID, the reason why a new member that has caught up has no vote.
           additionalProperties: { type: string }
         caution: { type: string, description: Why no further disk may be replaced now. }
+    Cold:
+      type: object
+      description: A peer's cold packs, in bytes. Absent without `storage.cold`. With it, `disk` describes all of the peer's content.
+      required: [store, place, max, bytes, waiting, retired, disk_used, disk_max]
+      additionalProperties: false
+      properties:
+        store: { type: string, description: The ID of the peer's store and its prefix in the place. }
+        place: { type: string }
+        endpoint: { type: string }
+        max: { type: integer, description: The setting `storage.cold_max`. }
+        bytes: { type: integer, description: The packs in the place. }
+        waiting: { type: integer, description: Full packs that wait for their upload. }
+        retired: { type: integer, description: The part of `bytes` that waits for deletion. }
+        disk_used: { type: integer, description: Content on the disk without the cache. }
+        disk_max: { type: integer }
+        listed: { type: string, format: date-time, description: The last complete listing of the place. }
+        doubt: { type: string, description: Why the peer's cold copies do not count now. }
+        failure: { type: string, description: Why uploads or deletions fail or are held back. }
+        absent_packs: { type: integer, description: Packs whose objects are missing in the place. }
+        archived_packs: { type: integer, description: Packs in an archive class of storage. }
+        expires: { type: boolean, description: A rule of the bucket will delete objects. }
+        other_disk: { type: boolean, description: A copy of the peer's disk uses its store. }
+        unused: { type: array, items: { type: string }, description: This cluster's stores without a member. Only the leader reports them. }
     TrafficLimits:
       type: object
       description: A peer's limits on traffic, in bytes. Absent if it has none; it then counts nothing.
@@ -2253,7 +2276,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic, cold] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -2436,6 +2459,7 @@ components:
             longest: { type: number, description: Seconds that the oldest has waited for this leader. }
             failures: { type: array, items: { type: string }, description: Errors of the last calls. }
         traffic: { $ref: "#/components/schemas/TrafficLimits" }
+        cold: { $ref: "#/components/schemas/Cold" }
         faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
         failing_mirrors: { type: array, items: { type: string }, description: Mirrors with a problem. }
         partial_mirrors: { type: integer, description: The number of mirrors that lack a part of their source. }

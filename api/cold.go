@@ -1,0 +1,61 @@
+package api
+
+import "time"
+
+// ColdVitals is the state of a peer's cold packs. All sizes are in bytes.
+type ColdVitals struct {
+	Store    string `json:"store"`              // the ID of the peer's store, and its prefix in Place
+	Place    string `json:"place"`              // storage.cold
+	Endpoint string `json:"endpoint,omitempty"` // storage.s3_endpoint
+	Max      uint64 `json:"max"`                // storage.cold_max
+
+	Bytes   uint64 `json:"bytes"`   // of the packs in the place
+	Waiting uint64 `json:"waiting"` // of full packs that wait for their upload
+	Retired uint64 `json:"retired"` // the part of Bytes that waits for deletion
+	// DiskUsed is the content on the peer's disk, without the cache. It may grow to DiskMax.
+	DiskUsed uint64 `json:"disk_used"`
+	DiskMax  uint64 `json:"disk_max"`
+
+	Listed time.Time `json:"listed,omitzero"` // the last complete listing of the place; zero: none
+	// Doubt says why the peer's cold copies do not count now.
+	Doubt string `json:"doubt,omitempty"`
+	// Failure says why uploads or deletions fail, or are held back.
+	Failure string `json:"failure,omitempty"`
+
+	AbsentPacks   int  `json:"absent_packs,omitempty"`   // their objects are missing in the place
+	ArchivedPacks int  `json:"archived_packs,omitempty"` // they are in an archive class of storage
+	Expires       bool `json:"expires,omitempty"`        // a rule of the bucket will delete objects
+	OtherDisk     bool `json:"other_disk,omitempty"`     // a copy of the peer's disk uses its store
+
+	// Unused lists the stores of this cluster in the place that no member uses. Only the leader
+	// looks for them.
+	Unused []string `json:"unused,omitempty"`
+}
+
+// ColdStores is the response to GET /cold.
+type ColdStores struct {
+	Stores []ColdStore `json:"stores"` // sorted by place and ID
+	// Errors has a sentence about each member or place whose stores are unknown.
+	Errors []string `json:"errors,omitempty"`
+}
+
+// ColdStore describes the packs of one disk in a place.
+type ColdStore struct {
+	ID    string `json:"id"`
+	Place string `json:"place"`
+	State string `json:"state"` // one of the Store constants
+	// Peer names the members that use the store, or else the peer that wrote it.
+	Peer  string `json:"peer,omitempty"`
+	Packs int    `json:"packs"`
+	Bytes uint64 `json:"bytes"`
+	// Active is the last time that a running peer used the store, within an hour; zero: unknown.
+	Active time.Time `json:"active,omitzero"`
+}
+
+// States of a ColdStore.
+const (
+	StoreInUse   = "in_use"        // a member uses it
+	StoreUnused  = "unused"        // it is of this cluster, and no member uses it
+	StoreForeign = "other_cluster" // another cluster wrote it
+	StoreUnknown = "unknown"       // its cluster is unknown, or a member that is down may use it
+)
