@@ -33,6 +33,7 @@ nav:
       - Maintain:
           - docs/operate/alerts.md
           - docs/operate/grow.md
+          - docs/operate/cold.md
           - docs/operate/backup.md
           - docs/operate/upgrade.md
           - docs/operate/repair.md
