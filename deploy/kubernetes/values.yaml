@@ -58,6 +58,16 @@ backup:
   # account, as EKS Pod Identity assigns it.
   existingSecret: ""
 
+# Moves the content from the volumes to a bucket: docs/operate/cold.md.
+cold:
+  # s3://BUCKET/PREFIX; empty: all content stays on the volumes.
+  place: ""
+  # The most that each peer keeps there, such as 8TB; empty: 10TB.
+  max: ""
+  # As for backup.
+  endpoint: ""
+  existingSecret: ""
+
 # An Ingress for the gateway. The private APIs get none.
 ingress:
   enabled: false

@@ -1,4 +1,4 @@
-# The parameters of ../aws/cluster.yaml. CloudFormation checks their values.
+# The parameters of ../aws/cluster.yaml. CloudFormation checks their values. cold_place is for cold.tf.
 
 variable "name" {
   description = "The cluster's name. Secrets are below /underlay/NAME."
@@ -164,6 +164,16 @@ variable "backup_key_arn" {
   description = "Your KMS key, if it encrypts that bucket."
   type        = string
   default     = ""
+}
+
+variable "cold_place" {
+  description = "s3://BUCKET/PREFIX, which the machines may use as storage.cold. The bucket must outlive the cluster. Empty: none."
+  type        = string
+  default     = ""
+  validation {
+    condition     = can(regex("^(s3://[a-z0-9.-]+(/[\\w.-]+)+)?$", var.cold_place))
+    error_message = "s3://BUCKET/PREFIX, without a slash at the end."
+  }
 }
 
 variable "adopt_from" {

@@ -25,6 +25,7 @@ const (
 	// allValues turns on every optional part of the chart.
 	allValues = "peers=4,copies=3,existingSecret=own,image.pullSecret=pull,volume.class=fast," +
 		"backup.to=s3://bucket/prefix,backup.endpoint=https://s3.test,backup.existingSecret=bucket," +
+		"cold.place=s3://cold/prefix,cold.max=8TB,cold.endpoint=https://c.test,cold.existingSecret=c," +
 		"ingress.enabled=true,ingress.hosts={a.test,*.a.test},ingress.tlsSecret=tls," +
 		"ingress.className=nginx,swarm.enabled=true,swarm.domain=peers.test," +
 		"serviceMonitor.enabled=true,serviceMonitor.labels.release=prometheus"
@@ -78,7 +79,8 @@ func podSettings(t *testing.T, args ...string) config.Config {
 	t.Helper()
 	pod := renderChart(t, append(args, chart)...)["StatefulSet/underlay"].Spec.Template
 	fromKubernetes := map[string]string{"UNDERLAY_NAME": "underlay-0", "NODE": "one",
-		"UNDERLAY_BACKUP_S3_KEY": "key", "UNDERLAY_BACKUP_S3_SECRET": "secret"}
+		"UNDERLAY_BACKUP_S3_KEY": "key", "UNDERLAY_BACKUP_S3_SECRET": "secret",
+		"UNDERLAY_STORAGE_S3_KEY": "cold-key", "UNDERLAY_STORAGE_S3_SECRET": "cold-secret"}
 	env := make(map[string]string)
 	for _, v := range pod.Spec.Containers[0].Env {
 		env[v.Name] = fromKubernetes[v.Name] + regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(
@@ -144,16 +146,29 @@ func TestChartSettings(t *testing.T) {
 		"buckets":                 {plain.S3.Buckets, "private"},
 		"links":                   {full.Gateway.PublicURL, "https://a.test"},
 		"backups":                 {full.Backup.To, "s3://bucket/prefix"},
-		"metrics":                 {full.API.MetricsTokenFile, "/etc/underlay/secrets/metrics-token"},
-		"false":                   {full.PublicNetwork, "false"},
-		"changed default":         {full.DrainDelay, "3s"},
-		"emptied default":         {full.Gateway.TrustedProxies, "[]"},
-		"large number":            {full.Gateway.MaxFileSize, "5000000000"},
+		"cold packs": {[]any{full.Storage.Cold, full.Storage.ColdMax, full.Storage.S3Endpoint,
+			full.Storage.S3Key}, "[s3://cold/prefix 8TB https://c.test cold-key]"},
+		"metrics":         {full.API.MetricsTokenFile, "/etc/underlay/secrets/metrics-token"},
+		"false":           {full.PublicNetwork, "false"},
+		"changed default": {full.DrainDelay, "3s"},
+		"emptied default": {full.Gateway.TrustedProxies, "[]"},
+		"large number":    {full.Gateway.MaxFileSize, "5000000000"},
 		"kubo's settings": {full.IPFS, `{"Addresses":{"AppendAnnounce":[` +
 			`"/dns/underlay-0.peers.test/tcp/4001"],"NoAnnounce":[]}}`},
 	} {
 		if got := fmt.Sprint(tt.got); got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// Without cold packs, the chart still suits an image that lacks their settings. After an upgrade
+// with --reuse-values, their values are absent too.
+func TestChartWithoutColdPacks(t *testing.T) {
+	for _, values := range []string{"peers=3", "cold=null"} {
+		pod := renderChart(t, chart, "--set", values)["StatefulSet/underlay"].Spec.Template
+		if got := pod.Metadata.Annotations["underlay/settings"]; strings.Contains(got, "storage") {
+			t.Errorf("%s: got the settings\n%s", values, got)
 		}
 	}
 }
@@ -183,6 +198,10 @@ func TestChartRefusals(t *testing.T) {
 		"volume.size=20GB":                             "size",
 		"backup.to=/mnt/backups":                       "s3://",
 		"backup.existingSecret=bucket":                 "need backup.to",
+		"cold.place=/mnt/cold":                         "s3://",
+		"cold.existingSecret=bucket":                   "need cold.place",
+		"settings.storage.cold=s3://a/b":               "cold.place",
+		"settings.storage.s3_secret=x":                 "use cold.existingSecret",
 		"ingress.enabled=true":                         "ingress.hosts",
 		"settings.cloud=ec2":                           "the chart sets it",
 		"settings.cluster.bootstrap_expect=5":          "the chart sets it",

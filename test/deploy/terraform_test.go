@@ -53,6 +53,7 @@ func TestTerraformVariables(t *testing.T) {
 		variables[v[1]] = strings.Join(slices.Concat(value)[min(1, len(value)):], "")
 	}
 	delete(variables, "name")
+	delete(variables, "cold_place") // the module grants that access itself
 	for name, p := range readTemplate(t, "cluster.yaml").Parameters {
 		if name == "Zones" {
 			continue
@@ -157,6 +158,7 @@ func TestTerraformApplies(t *testing.T) {
 		peers                 = 4
 		volumes               = { b = "vol-1" }
 		admin_token_parameter = "/underlay/admin-token"
+		cold_place            = "s3://mine/prod"
 	}`)
 	e.must("apply", "-auto-approve")
 	var got struct {
@@ -177,6 +179,7 @@ func TestTerraformApplies(t *testing.T) {
 			t.Errorf("output %s: got %v, want %v", name, got.Underlay.Value[name], value)
 		}
 	}
+	e.mayUseCold(made.resources["PeerRole"])
 	if testkit.FaultMode() { // an existing network keeps its zones
 		e.write("main.tf", strings.Replace(main, "local.zones, 0, 3", "local.zones, 1, 4", 1))
 		e.must("plan", "-detailed-exitcode", "-refresh=false", "-target=aws_cloudformation_stack.network")

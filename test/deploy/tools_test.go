@@ -42,7 +42,8 @@ func run(t *testing.T, program string, args ...string) string {
 // TestTemplatesLint runs cfn-lint. Errors, warnings and hints fail the test.
 func TestTemplatesLint(t *testing.T) {
 	lint := tool(t, "cfn-lint", "pip install cfn-lint")
-	run(t, lint, "--include-checks", "W", "--", "deploy/aws/network.yaml", "deploy/aws/cluster.yaml")
+	run(t, lint, "--include-checks", "W", "--", "deploy/aws/network.yaml", "deploy/aws/cluster.yaml",
+		"deploy/aws/cold.yaml")
 }
 
 // TestScripts runs shellcheck on all shell scripts and on the script in the user data.

@@ -132,6 +132,8 @@ func (a *account) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	case action == "CreateStack":
 		body = a.beginCreation(form, answer == rollsBack)
+	case action == "UpdateStack":
+		a.statuses[stack] = []string{"UPDATE_COMPLETE"}
 	case action == "DeleteStack":
 		a.statuses[stack] = []string{"DELETE_IN_PROGRESS", "DELETE_COMPLETE"}
 	}

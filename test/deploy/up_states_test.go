@@ -18,6 +18,8 @@ const (
 	uploads      = "PutObject;"
 	makesNetwork = "CreateStack prod-network;"
 	makesCluster = "CreateStack prod;"
+	makesCold    = "CreateStack prod-cold;"
+	opensCold    = "UpdateStack prod-cold;"
 	deletesStack = "DeleteStack prod;"
 	afterSecret  = makesBucket + uploads + makesNetwork + makesCluster
 	makesAll     = makesSecret + afterSecret
@@ -92,7 +94,7 @@ func failedReads() map[string][]attempt {
 	rows := make(map[string][]attempt)
 	for _, call := range []string{"GetCallerIdentity", "DescribeStacks prod", "GetParameter",
 		"DescribeStacks prod-network", "DescribeInstanceTypes", "DescribeVolumes", "DescribeSnapshots",
-		"GetBucket", "DescribeInstanceTypeOfferings"} {
+		"DescribeStacks prod-cold", "GetBucket", "DescribeInstanceTypeOfferings"} {
 		rows["denied "+call] = []attempt{{answers: answers{call: denied}, says: "AccessDenied"}}
 	}
 	for _, failure := range []string{denied, hangs} {
@@ -113,6 +115,7 @@ func wrongArguments() map[string][]attempt {
 		{args: "--disable-rollback", says: "sets no parameter"},
 		{args: "Peers=2", says: "from 3 to 12"},
 		{args: "VolumeSize=1T", says: "must be numbers"},
+		{args: "Cold=yes", says: "standard or tiering"},
 		{args: "Zones=a,a,b", says: "three different"},
 		{args: "VpcId=vpc-1", says: "needs VpcId, SubnetIds and Zones"},
 		{args: "PackageUrl=s3://a/b.deb", says: "PackageSha256"},
@@ -259,5 +262,27 @@ func ownResources() map[string][]attempt {
 			{foreign: packages, answers: answers{"HeadBucket": "<r/>"}, says: "put-object.*AccessDenied",
 				changes: makesSecret},
 			{foreign: packages, env: "PACKAGE_BUCKET=mine", succeeds: true, changes: afterSecret}},
+	}
+}
+
+func coldBuckets() map[string][]attempt {
+	const setting = `storage:\s+cold: s3://[^/\s]+/underlay\n`
+	return map[string][]attempt{
+		"a cold bucket with the cluster": {
+			{args: "Cold=tiering", reply: no, says: "create the stack prod-cold.*23 dollars" + declined},
+			{args: "Cold=tiering", succeeds: true, says: setting, changes: makesAll + makesCold},
+			{args: "Cold=tiering", succeeds: true, says: "nothing was changed.*" + setting},
+			{succeeds: true, says: "nothing was changed.*" + setting},
+			{args: "Cold=standard", says: "has Class=tiering"}},
+		"a cold bucket later": {
+			{succeeds: true, changes: makesAll},
+			{args: "Cold=standard", reply: no, says: "create the stack prod-cold" + declined},
+			{args: "Cold=standard Peers=6", says: "the stack has Peers=3"},
+			{args: "Cold=standard", answers: answers{"ListStackResources prod": denied},
+				says: "AccessDenied"},
+			{args: "Cold=standard", answers: answers{"CreateStack prod-cold": rollsBack},
+				says: "was not created", changes: makesCold},
+			{args: "Cold=standard", succeeds: true, says: setting,
+				changes: "DeleteStack prod-cold;" + makesCold}},
 	}
 }

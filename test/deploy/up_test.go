@@ -41,9 +41,11 @@ func TestUp(t *testing.T) {
 	}
 	story("the manual's bucket for backups", (*laptop).backupBucket)
 	story("the secret for Terraform", (*laptop).secretByHand)
+	story("the cold bucket of a new stack", (*laptop).coldBucketAgain)
 	story("a second upload", (*laptop).secondUpload)
 	for _, table := range []map[string][]attempt{failedChecks(), passedChecks(), failedReads(),
-		wrongArguments(), unfinishedSteps(), stackStates(), earlierData(), ownResources()} {
+		wrongArguments(), unfinishedSteps(), stackStates(), earlierData(), ownResources(),
+		coldBuckets()} {
 		for name, attempts := range table {
 			story(name, func(l *laptop) {
 				for _, a := range attempts {

@@ -20,6 +20,9 @@
   {{- if and (or .backup.endpoint .backup.existingSecret) (not .backup.to) -}}
     {{- fail "backup.endpoint and backup.existingSecret need backup.to" -}}
   {{- end -}}
+  {{- if and (or (.cold).max (.cold).endpoint (.cold).existingSecret) (not (.cold).place) -}}
+    {{- fail "cold.max, cold.endpoint and cold.existingSecret need cold.place" -}}
+  {{- end -}}
   {{- if and .ingress.enabled (first .ingress.hosts | default "*" | contains "*") -}}
     {{- fail "ingress.hosts must begin with the gateway's host name, without a wildcard" -}}
   {{- end -}}
@@ -61,6 +64,11 @@ cluster.replication_min: use copies
 cluster.secret: use existingSecret
 cluster.slot: all peers would have the same slot
 cluster.tags: a peer's tags are its zone and its node
+storage.cold: use the value cold.place
+storage.cold_max: use cold.max
+storage.s3_endpoint: use cold.endpoint
+storage.s3_key: use cold.existingSecret
+storage.s3_secret: use cold.existingSecret
 {{- end -}}
 
 {{/* Lists the full names of nested settings, separated by spaces. */}}

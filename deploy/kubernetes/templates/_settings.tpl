@@ -66,4 +66,13 @@ cluster:
 backup:
   to: {{ .Values.backup.to | quote }}
   s3_endpoint: {{ .Values.backup.endpoint | quote }}
+{{- /* Without a place the pods get no such setting, because earlier releases refuse unknown ones. */}}
+{{- with (.Values.cold).place }}
+storage:
+  cold: {{ quote . }}
+  s3_endpoint: {{ $.Values.cold.endpoint | default "" | quote }}
+  {{- with $.Values.cold.max }}
+  cold_max: {{ quote . }}
+  {{- end }}
+{{- end }}
 {{- end -}}

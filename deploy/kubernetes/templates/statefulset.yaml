@@ -59,6 +59,12 @@ spec:
             - name: UNDERLAY_BACKUP_S3_SECRET
               valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret}}
             {{- end }}
+            {{- with (.Values.cold).existingSecret }}
+            - name: UNDERLAY_STORAGE_S3_KEY
+              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: key}}
+            - name: UNDERLAY_STORAGE_S3_SECRET
+              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret}}
+            {{- end }}
             # Commands in the pod find the peer and its token here, even if the volume is full.
             - {name: XDG_RUNTIME_DIR, value: /dev/shm}
             # For the temporary files of those commands.
