@@ -171,8 +171,7 @@ func eachPinned(ctx context.Context, node *core.IpfsNode, onlyRoots bool,
 	if err != nil || onlyRoots {
 		return err
 	}
-	w := walk{local: node.Blockstore, read: &dags.Visits{Dir: node.Repo.Path(), AnyVersion: true},
-		onBlock: f}
+	w := newListingWalk(node.Blockstore, node.Repo.Path(), f)
 	defer w.close()
 	err = each(node.Pinning.RecursiveKeys, func(root cid.Cid) error { return w.add(ctx, root) })
 	if err != nil {

@@ -70,13 +70,13 @@ func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error 
 // findPartial is FindDamaged, but skips the remaining pins once repaired returns true.
 func (p *LocalPins) findPartial(ctx context.Context, repaired func() bool,
 	found func(cid.Cid)) error {
-	whole := p.newVisits() // roots of complete subtrees
-	defer whole.Close()
+	check := storedCheck{LocalPins: p, index: newIndexView(p.store), whole: p.newVisits()}
+	defer check.whole.Close()
 	err := p.Each(ctx, func(root cid.Cid, mode clusterapi.IPFSPinStatus) error {
 		if repaired() {
 			return errRepaired
 		}
-		err := p.checkStored(ctx, root, mode == clusterapi.IPFSPinStatusDirect, whole)
+		err := check.run(ctx, root, mode == clusterapi.IPFSPinStatusDirect)
 		if err == nil || ctx.Err() != nil || failsAllLookups(err) {
 			return cmp.Or(ctx.Err(), err)
 		}
@@ -108,22 +108,30 @@ func failsAllLookups(err error) bool {
 // HasTree reports whether all blocks at and below a root are on the disk. It is for content without
 // a local pin, and remembers nothing.
 func (p *LocalPins) HasTree(ctx context.Context, root cid.Cid) bool {
-	return p.checkStored(ctx, root, false, nil) == nil && p.SyncBlocks(ctx) == nil
+	check := storedCheck{LocalPins: p, index: newIndexView(p.store)}
+	return check.run(ctx, root, false) == nil && p.SyncBlocks(ctx) == nil
 }
 
-// checkStored returns nil if all blocks of a pin are stored. It takes them out of the cache, and so
-// goes on after a missing one. Unless whole is nil, it skips the subtrees in whole, and adds those
-// of a complete pin.
-func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, direct bool,
-	whole *dags.Visits) error {
+// storedCheck looks up the blocks below some roots.
+type storedCheck struct {
+	*LocalPins
+	// index is nil for the check of one pin. Many of those run at once, and each snapshot takes
+	// memory.
+	index *indexView
+	whole *dags.Visits // the roots of complete subtrees, which it skips; may be nil
+}
+
+// run returns nil if all blocks of a pin are stored. It takes them out of the cache, and so goes on
+// after a missing one.
+func (p storedCheck) run(ctx context.Context, root cid.Cid, direct bool) error {
 	ctx = blocks.CacheOnly(ctx) // so that a lookup does not mark the block as used
 	seen := p.newVisits()
 	defer seen.Close()
 	var missed error
 	unknown := func(c cid.Cid) bool {
 		known, err := seen.Has(c)
-		if !known && err == nil && whole != nil {
-			known, err = whole.Has(c)
+		if !known && err == nil && p.whole != nil {
+			known, err = p.whole.Has(c)
 		}
 		missed = cmp.Or(missed, err)
 		return !known
@@ -136,16 +144,16 @@ func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, direct bool,
 		_, err = seen.Add(c)
 		return links, err
 	})
-	if err = cmp.Or(err, missed); err != nil || whole == nil {
+	if err = cmp.Or(err, missed); err != nil || p.whole == nil {
 		return err
 	}
-	return whole.AddAll(seen)
+	return p.whole.AddAll(seen)
 }
 
 // storedLinks keeps a stored block, and returns its links unless direct is set. It reads no known
 // leaf.
-func (p *LocalPins) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]cid.Cid, error) {
-	leaf, err := p.store.Keep(c.Hash())
+func (p storedCheck) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]cid.Cid, error) {
+	leaf, err := p.keep(ctx, c)
 	if errors.Is(err, packs.ErrNotFound) { // it may be inline, adopted, or in another format
 		_, err = p.node.Blockstore.GetSize(ctx, c)
 	}
@@ -157,4 +165,11 @@ func (p *LocalPins) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]
 		return nil, err
 	}
 	return dags.Links(node), p.store.NoteLeaf(c.Hash(), node.RawData())
+}
+
+func (p storedCheck) keep(ctx context.Context, c cid.Cid) (leaf bool, err error) {
+	if p.index == nil {
+		return p.store.Keep(c.Hash())
+	}
+	return p.index.keep(ctx, c)
 }

@@ -24,6 +24,7 @@ func (*customStore) Stored(multihash.Multihash) (int, error)    { return 0, pack
 func (*customStore) Keep(multihash.Multihash) (bool, error)     { return false, packs.ErrNotFound }
 func (*customStore) IsLeaf(cid.Cid) bool                        { return false }
 func (*customStore) NoteLeaf(multihash.Multihash, []byte) error { return nil }
+func (*customStore) LookupsPerSnapshot() int                    { return 1 }
 func (*customStore) SnapshotIndex(context.Context) (*packs.IndexSnapshot, error) {
 	return new(packs.IndexSnapshot), nil
 }

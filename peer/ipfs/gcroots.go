@@ -56,7 +56,12 @@ func (m *packMaintainer) findLost(ctx context.Context) (*markedBlocks, error) {
 			return nil, nil
 		}
 		return b, nil
-	}, m.keepOrMarkMissing)
+	}, func(c cid.Cid) error {
+		if kept, _ := w.marked.snapshot.Kept(c.Hash()); kept {
+			return nil
+		}
+		return m.keepOrMarkMissing(c)
+	})
 	return w.marked, errors.Join(err, unread)
 }
 

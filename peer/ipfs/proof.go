@@ -163,7 +163,8 @@ func (p *LocalPins) PinLocally(ctx context.Context, wanted clusterapi.Pin) error
 
 // lookUp returns nil if all blocks of a pin are stored.
 func (p *LocalPins) lookUp(ctx context.Context, wanted clusterapi.Pin) error {
-	if err := p.checkStored(ctx, wanted.Cid.Cid, wanted.MaxDepth == 0, nil); err != nil {
+	check := storedCheck{LocalPins: p}
+	if err := check.run(ctx, wanted.Cid.Cid, wanted.MaxDepth == 0); err != nil {
 		return httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("this peer has lost blocks of %s; try again: %w", wanted.Cid, err))
 	}

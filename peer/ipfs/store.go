@@ -34,6 +34,7 @@ type blockIndex interface {
 	IsLeaf(cid.Cid) bool
 	NoteLeaf(hash multihash.Multihash, data []byte) error
 	SnapshotIndex(context.Context) (*packs.IndexSnapshot, error)
+	LookupsPerSnapshot() int
 }
 
 // lossTracker knows whether the store has lost blocks.

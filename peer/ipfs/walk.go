@@ -31,6 +31,7 @@ const (
 type walk struct {
 	local  blockstore.Blockstore
 	marked *markedBlocks // nil: the walk only calls onBlock
+	index  *indexView    // knows the leaves if marked is nil; may be nil too
 	// onAbsent is called for a block that may have links and is not stored, from any goroutine. It
 	// returns the block, or nil to go on without it. If onAbsent is nil, the roots need not be whole:
 	// the walk goes on without such a block, and treats an undecodable one as a leaf.
@@ -59,18 +60,28 @@ func (p *LocalPins) newWalk(ctx context.Context) (*walk, error) {
 		read: read}, nil
 }
 
+// newListingWalk returns a walk that only calls onBlock. The caller closes it. dir is the directory
+// of its visits.
+func newListingWalk(local blockstore.Blockstore, dir string, onBlock func(cid.Cid) error) *walk {
+	w := &walk{local: local, read: &dags.Visits{Dir: dir, AnyVersion: true}, onBlock: onBlock}
+	if own, ok := local.(*protectedStore); ok {
+		w.index, w.onLeaf = newIndexView(own.store), own.store.NoteLeaf
+	}
+	return w
+}
+
 // EachStored calls visit once for every block in local at or below the roots, and for the missing
 // blocks that those link to. A collection keeps the same blocks for a StoredPart.
 func EachStored(ctx context.Context, local blockstore.Blockstore, roots []cid.Cid,
 	visit func(cid.Cid) error) error {
 	visited := dags.Visits{AnyVersion: true}
 	defer visited.Close()
-	w := walk{local: local, read: &dags.Visits{AnyVersion: true}, onBlock: func(c cid.Cid) error {
+	w := newListingWalk(local, "", func(c cid.Cid) error {
 		if first, err := visited.Add(c); !first {
 			return err
 		}
 		return visit(c)
-	}}
+	})
 	defer w.close()
 	return w.markAll(ctx, roots)
 }
@@ -79,7 +90,7 @@ func (w *walk) close() { w.read.Close() }
 
 // add adds a root. The blocks below it are marked when finish has returned.
 func (w *walk) add(ctx context.Context, root cid.Cid) error {
-	if err := w.reach(root); err != nil || len(w.unread) < walkReaders {
+	if err := w.reach(ctx, root); err != nil || len(w.unread) < walkReaders {
 		return err
 	}
 	return w.finish(ctx)
@@ -107,10 +118,13 @@ func (w *walk) mark(c cid.Cid) (leaf bool, err error) {
 }
 
 // reach marks a block, and notes it for a read if it may have links.
-func (w *walk) reach(c cid.Cid) error {
+func (w *walk) reach(ctx context.Context, c cid.Cid) error {
 	leaf, err := w.mark(c)
 	if codec := c.Type(); err != nil || codec == cid.Raw || codec == cid.DagProtobuf && leaf {
 		return err
+	}
+	if w.index != nil && w.index.isLeaf(ctx, c) {
+		return nil
 	}
 	first, err := w.read.Add(c)
 	if first {
@@ -128,7 +142,7 @@ func (w *walk) finish(ctx context.Context) error {
 		w.unread = w.unread[:rest]
 		for _, r := range w.readAll(ctx, some) {
 			for i := 0; i < len(r.links) && r.err == nil; i++ {
-				r.err = w.reach(r.links[i])
+				r.err = w.reach(ctx, r.links[i])
 			}
 			if r.err != nil {
 				return r.err
