@@ -112,17 +112,31 @@ func isArchived(class types.ObjectStorageClass) bool {
 	return class == types.ObjectStorageClassGlacier || class == types.ObjectStorageClassDeepArchive
 }
 
+// Stat implements [Folder].
+func (b *Bucket) Stat(ctx context.Context, name string) (File, error) {
+	object, err := b.head(ctx, name)
+	if err != nil {
+		return File{}, err
+	}
+	return File{Size: aws.ToInt64(object.ContentLength),
+		Archived: isArchived(types.ObjectStorageClass(object.StorageClass))}, nil
+}
+
 // Metadata returns the user-defined metadata of an object.
 func (b *Bucket) Metadata(ctx context.Context, name string) (map[string]string, error) {
-	var metadata map[string]string
-	err := b.do(ctx, func(client *s3.Client) error {
-		object, err := client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b.name, Key: b.key(name)})
-		if err == nil {
-			metadata = object.Metadata
-		}
+	object, err := b.head(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return object.Metadata, nil
+}
+
+func (b *Bucket) head(ctx context.Context, name string) (object *s3.HeadObjectOutput, err error) {
+	err = b.do(ctx, func(client *s3.Client) (err error) {
+		object, err = client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b.name, Key: b.key(name)})
 		return err
 	})
-	return metadata, err
+	return object, err
 }
 
 // Remove implements [Folder]. A bucket with versions keeps the object as an earlier version.

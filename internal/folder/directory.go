@@ -61,6 +61,18 @@ func (d directory) List(ctx context.Context, dir string) (map[string]File, error
 	return sizes, err
 }
 
+func (d directory) Stat(_ context.Context, name string) (File, error) {
+	name, err := d.pathOf(name)
+	if err != nil {
+		return File{}, err
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return File{}, err
+	}
+	return File{Size: info.Size()}, nil
+}
+
 func (d directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	file, err := d.open(name)
 	if err != nil {

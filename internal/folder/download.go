@@ -24,31 +24,37 @@ func (b *Bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 
 // ReadAt implements [Folder].
 func (b *Bucket) ReadAt(ctx context.Context, name string, p []byte, offset int64) (int, error) {
+	n, _, err := b.ReadWithExpiry(ctx, name, p, offset)
+	return n, err
+}
+
+// ReadWithExpiry is ReadAt, and also reports whether a rule of the bucket will delete the object.
+func (b *Bucket) ReadWithExpiry(ctx context.Context, name string, p []byte,
+	offset int64) (n int, expires bool, err error) {
 	if offset < 0 {
-		return 0, fmt.Errorf("read %s: the offset %d is negative", name, offset)
+		return 0, false, fmt.Errorf("read %s: the offset %d is negative", name, offset)
 	}
 	d := &download{from: b, ctx: ctx, name: name, offset: offset, end: offset + int64(max(len(p), 1))}
-	err := d.request()
+	err = d.request()
 	if statusOf(err) == http.StatusRequestedRangeNotSatisfiable {
 		if len(p) == 0 {
-			return 0, nil
+			return 0, false, nil
 		}
-		return 0, io.EOF
+		return 0, false, io.EOF
 	}
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	defer d.Close()
-	n := 0
 	for n < len(p) && err == nil { // io.ReadFull would confuse a short file with a broken response
 		var more int
 		more, err = d.Read(p[n:])
 		n += more
 	}
 	if n == len(p) {
-		return n, nil
+		err = nil
 	}
-	return n, err
+	return n, d.expires, err
 }
 
 // download reads a range of an object. If the response breaks off, it requests the rest.
@@ -58,6 +64,7 @@ type download struct {
 	name        string
 	offset, end int64 // end is 0 for the rest of the object
 	etag        *string
+	expires     bool
 	body        io.ReadCloser
 	failures    int // failed reads since the last received byte
 }
@@ -79,7 +86,7 @@ func (d *download) request() error {
 			return errors.Join(fmt.Errorf("read %s: the server does not support ranges", d.name),
 				object.Body.Close())
 		}
-		d.body, d.etag = object.Body, object.ETag
+		d.body, d.etag, d.expires = object.Body, object.ETag, aws.ToString(object.Expiration) != ""
 		return nil
 	})
 }

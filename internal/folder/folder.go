@@ -1,5 +1,5 @@
-// Package folder reads and writes the files of a directory, or of a prefix in an S3 bucket. Moves
-// and backups use it.
+// Package folder reads and writes the files of a directory, or of a prefix in an S3 bucket. Moves,
+// backups and cold packs use it.
 //
 // A file appears complete or not at all, and is durable when its write returns. Uploads carry a
 // checksum, so buckets with Object Lock accept them. Requests to a bucket are retried for a few
@@ -27,6 +27,8 @@ type Folder interface {
 	// [fs.ErrNotExist]. A directory also lists interrupted writes, whose names end with
 	// [PartialSuffix].
 	List(ctx context.Context, dir string) (map[string]File, error)
+	// Stat describes one file. If the file is missing, the error is [fs.ErrNotExist].
+	Stat(ctx context.Context, name string) (File, error)
 	// Open returns the content of a file. If the file is missing, the error is [fs.ErrNotExist].
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	// ReadAt fills p like [io.ReaderAt]. It returns [io.EOF] if the file ends before p is full.

@@ -40,10 +40,16 @@ func (b *Bucket) explain(err error) error {
 	case "AccessDenied", "Forbidden": // the response to HEAD has no body with a code
 		if b.ownCredentials {
 			return fmt.Errorf("%w; allow this to the peer's AWS role, which the stack does with "+
-				"AdoptFrom, ExportTo and BackupTo", err)
+				"AdoptFrom, ExportTo and BackupTo, and cold.yaml for storage.cold", err)
 		}
 	}
 	return err
+}
+
+// IsDenied reports whether a bucket knows the key, but does not allow it a request.
+func IsDenied(err error) bool {
+	code := codeOf(err)
+	return (code == "AccessDenied" || code == "Forbidden") && !isFull(err)
 }
 
 // isFull reports whether a bucket has refused a write because it has no free space.

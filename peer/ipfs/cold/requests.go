@@ -1,0 +1,104 @@
+package cold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/underlay/underlay/internal/folder"
+)
+
+// This file has the requests to a place. Names are relative to the place.
+
+// part is the result of a read.
+type part struct {
+	data    []byte
+	expires bool // a rule of the bucket will delete the object
+}
+
+// read reads a range of an object. An object that is too short counts as missing.
+func (p *Place) read(ctx context.Context, name string, offset int64, length int) (part, error) {
+	r := request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
+		bytes: length, timeout: timeoutFor(length), slots: p.reads}
+	return send(ctx, p, r, func(ctx context.Context, f folder.Folder) (got part, err error) {
+		got.data = make([]byte, length)
+		n := 0
+		if bucket, ok := f.(*folder.Bucket); ok {
+			n, got.expires, err = bucket.ReadWithExpiry(ctx, name, got.data, offset)
+		} else {
+			n, err = f.ReadAt(ctx, name, got.data, offset)
+		}
+		if n < length && errors.Is(err, io.EOF) {
+			err = fmt.Errorf("it is too short: %w", fs.ErrNotExist)
+		}
+		return got, err
+	})
+}
+
+// readAll reads an object up to a limit.
+func (p *Place) readAll(ctx context.Context, name string, limit int64) ([]byte, error) {
+	r := request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
+		timeout: longTimeout, slots: p.others}
+	data, err := send(ctx, p, r, func(ctx context.Context, f folder.Folder) ([]byte, error) {
+		content, err := f.Open(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		defer content.Close()
+		return io.ReadAll(io.LimitReader(content, limit))
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.counts.Get.Bytes += int64(len(data))
+	return data, err
+}
+
+// put writes an object. After a failure, data may still be in use.
+func (p *Place) put(ctx context.Context, name string, data []byte) error {
+	r := request{verb: "write", permission: "s3:PutObject", name: name, count: &p.counts.Put,
+		bytes: len(data), timeout: longTimeout, slots: p.others}
+	if len(data) < 64<<10 {
+		r.timeout = shortTimeout
+	}
+	_, err := send(ctx, p, r, func(ctx context.Context, f folder.Folder) (struct{}, error) {
+		return struct{}{}, f.Put(ctx, name, data)
+	})
+	return err
+}
+
+func (p *Place) stat(ctx context.Context, name string) (folder.File, error) {
+	r := request{verb: "look up", permission: "s3:GetObject, and s3:ListBucket", name: name,
+		count: &p.counts.Head, timeout: shortTimeout, slots: p.others}
+	return send(ctx, p, r, func(ctx context.Context, f folder.Folder) (folder.File, error) {
+		return f.Stat(ctx, name)
+	})
+}
+
+// list lists the objects below a prefix. few says that they fit on one page.
+func (p *Place) list(ctx context.Context, dir string, few bool) (map[string]folder.File, error) {
+	r := request{verb: "list", permission: "s3:ListBucket", name: dir, count: &p.counts.List,
+		timeout: longTimeout, slots: p.others}
+	if few {
+		r.timeout = shortTimeout
+	}
+	files, err := send(ctx, p, r,
+		func(ctx context.Context, f folder.Folder) (map[string]folder.File, error) {
+			return f.List(ctx, dir)
+		})
+	const perPage = 1000
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.counts.List.Requests += int64(max(0, len(files)-1) / perPage)
+	return files, err
+}
+
+func (p *Place) remove(ctx context.Context, name string) error {
+	r := request{verb: "delete", permission: "s3:DeleteObject", name: name, count: &p.counts.Delete,
+		timeout: shortTimeout, slots: p.others}
+	_, err := send(ctx, p, r, func(ctx context.Context, f folder.Folder) (struct{}, error) {
+		return struct{}{}, f.Remove(ctx, name)
+	})
+	return err
+}

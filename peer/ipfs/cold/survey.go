@@ -1,0 +1,109 @@
+package cold
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// StoreInfo describes a store in a place.
+type StoreInfo struct {
+	ID        string
+	Owner               // empty if the marker is missing or damaged
+	Packs     int       // their number
+	Bytes     int64     // of all objects
+	LastToken time.Time // when a disk last used the store; zero: unknown
+}
+
+// Stores lists all stores in the place, by their IDs. That takes a request for each 500 packs.
+func (p *Place) Stores(ctx context.Context) ([]StoreInfo, error) {
+	files, err := p.list(ctx, "", false)
+	if err != nil {
+		return nil, err
+	}
+	stores := make(map[string]StoreInfo)
+	for name, file := range files {
+		id, rest, _ := strings.Cut(name, "/")
+		dir := path.Dir(rest)
+		if !isHex(id, idBytes) || !isOfStore(rest) {
+			continue
+		}
+		s := stores[id]
+		s.ID = id
+		s.Bytes += file.Size
+		if dir == packsDir && strings.HasSuffix(rest, packSuffix) {
+			s.Packs++
+		}
+		if written := timeOf(path.Base(rest)); dir == tokenDir && written.After(s.LastToken) {
+			s.LastToken = written
+		}
+		stores[id] = s
+	}
+	all := make([]StoreInfo, 0, len(stores))
+	for _, id := range slices.Sorted(maps.Keys(stores)) {
+		s := stores[id]
+		if s.Owner, err = p.ownerOf(ctx, id); err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// isOfStore reports whether a store may have written a file below its prefix.
+func isOfStore(file string) bool {
+	dir := path.Dir(file)
+	return file == markerName || dir == packsDir || dir == listsDir || dir == tokenDir
+}
+
+func (p *Place) ownerOf(ctx context.Context, id string) (Owner, error) {
+	raw, err := p.readAll(ctx, id+"/"+markerName, 64<<10)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Owner{}, err
+	}
+	var owner Owner
+	if json.Unmarshal(raw, &owner) != nil {
+		return Owner{}, nil
+	}
+	return owner, nil
+}
+
+// RemoveStore deletes all objects of a store. The caller has made sure that nobody needs it. The
+// marker goes last, so that an interrupted removal leaves a store of a known cluster.
+func (p *Place) RemoveStore(ctx context.Context, id string) error {
+	if !isHex(id, idBytes) {
+		return fmt.Errorf("%q is not the ID of a store", id)
+	}
+	files, err := p.list(ctx, id, false)
+	if err != nil {
+		return err
+	}
+	g, removing := errgroup.WithContext(ctx)
+	g.SetLimit(maxOthers / 2)
+	for name := range files {
+		if file := strings.TrimPrefix(name, id+"/"); isOfStore(file) && file != markerName {
+			g.Go(func() error { return p.remove(removing, name) })
+		}
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if err := p.remove(ctx, id+"/"+markerName); err != nil || !p.IsDirectory() {
+		return err
+	}
+	for _, dir := range []string{packsDir, listsDir, tokenDir, ""} {
+		_ = os.Remove(filepath.Join(p.opts.Place, id, dir)) // it may be absent, or have other files
+	}
+	return nil
+}
