@@ -23,6 +23,7 @@ type callOptions struct {
 
 	hasCodec, ifUnused                           bool
 	cacheOnly, reader, noWait, overshoot, copies bool
+	localOnly, cacheCold                         bool
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
@@ -69,6 +70,16 @@ func IntoBuffer(ctx context.Context, buffer []byte) context.Context {
 // they take little of the page cache.
 func AsCopies(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.copies = true })
+}
+
+// WithoutCold marks reads that fail at once with packs.ErrCold if they need the cold place.
+func WithoutCold(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.localOnly = true })
+}
+
+// CacheCold marks the reads of visitors. The cold blocks that they need enter the cache.
+func CacheCold(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.cacheCold = true })
 }
 
 // blockOf returns a block that is put with ctx.

@@ -19,6 +19,7 @@ type Limits struct {
 	Max   int64   // bytes of all blocks
 	Share float64 // share of the volume that may be in use by all files; 0.9 leaves a tenth free
 	Cache int64   // bytes of cached blocks
+	Cold  int64   // bytes of kept blocks, on the disk or in cold packs; only with a place
 }
 
 const (
@@ -53,10 +54,11 @@ func (fullError) Is(target error) bool { return target == syscall.ENOSPC }
 
 // spaceLimiter decides whether blocks may be stored, and removes cached ones to free space.
 type spaceLimiter struct {
-	dir    string
-	volume *disk.Volume
-	store  *packs.Store
-	limit  atomic.Pointer[Limits]
+	dir      string
+	packSize int64 // of a store with cold packs
+	volume   *disk.Volume
+	store    *packs.Store
+	limit    atomic.Pointer[Limits]
 
 	mu            sync.Mutex // held while measuring and freeing space
 	stats         packs.Stats
@@ -118,8 +120,8 @@ func (s *Store) FreeSpace() (int64, error) {
 	return max(free, 0), nil
 }
 
-// free returns the free space for kept blocks, which may be negative, and the total space.
-func (s *spaceLimiter) free() (free, total int64, err error) {
+// diskFree returns the disk's free space for kept blocks, which may be negative, and its total space.
+func (s *spaceLimiter) diskFree() (free, total int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats = s.store.Stats()
@@ -135,6 +137,9 @@ func (s *spaceLimiter) free() (free, total int64, err error) {
 func (s *spaceLimiter) admit(class packs.Class, bytes int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := s.admitHeld(class, bytes); err != nil {
+		return err
+	}
 	s.admittedBytes += bytes
 	exact := false // blocks may have been removed since the measurement
 	for {
@@ -157,7 +162,7 @@ func (s *spaceLimiter) admit(class packs.Class, bytes int64) error {
 				if class == packs.Kept {
 					s.refused.Store(true)
 				}
-				return fmt.Errorf("%w: %s", ErrFull, s.remedy(bytes))
+				return fmt.Errorf("%w: %s", ErrFull, s.remedy(bytes)+s.whyFilesStay())
 			}
 		}
 		s.stats = s.store.Stats()

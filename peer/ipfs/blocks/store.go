@@ -27,6 +27,8 @@ type Options struct {
 	PinFiles packs.PinFiles
 	Logger   *slog.Logger
 	Volume   *disk.Volume // may be nil
+	// Cold names the place of cold packs, or is nil. Open sets DiskFree, and a missing PackSize.
+	Cold *packs.ColdOptions
 	// OnPutError receives the error and the context of a failed put. May be nil.
 	OnPutError func(context.Context, error) error
 }
@@ -54,7 +56,7 @@ func Open(o Options) (*Store, error) {
 	var err error
 	s.Store, err = packs.Open(packs.Options{
 		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Admit: s.space.admit, Volume: o.Volume,
-		PinFiles: o.PinFiles,
+		PinFiles: o.PinFiles, Cold: s.space.coldOptions(o),
 	})
 	if err != nil {
 		return nil, err
@@ -94,9 +96,10 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	buffer := optionsOf(ctx).buffer
+	o := optionsOf(ctx)
 	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
-		return s.GetInto(buffer, class, hash)
+		return s.Read(ctx, hash, packs.ReadOptions{Class: class, Buffer: o.buffer,
+			LocalOnly: o.localOnly, CacheCold: o.cacheCold})
 	}
 	data, err := readFromTiers(s, hash, func() ([]byte, error) { return readInClass(ctx, hash, get) },
 		s.migration.Get, s.Adopted.get)
@@ -242,11 +245,12 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 // Migrating reports whether some blocks are still in an earlier format, which Sweep does not see.
 func (s *Store) Migrating() bool { return s.migration.Active() }
 
-// DiskUsage returns how many bytes the blocks take.
+// DiskUsage returns how many bytes the blocks take, with those that are only in cold packs.
 func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
 	older, err := s.migration.Usage(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return uint64(s.Stats().Used()) + older, nil
+	stats := s.Stats()
+	return uint64(stats.Used()+stats.Cold) + older, nil
 }

@@ -11,6 +11,10 @@
 // Putting or reading a cached block as Kept copies it to a pack of kept blocks, so that eviction
 // needs no lock and never takes blocks that a pin or an upload has used.
 //
+// With a place, full packs of kept blocks are uploaded, and become cold when their local file goes.
+// A failure of the place is neither damage nor absence, see ErrCannotRead. cold.go leads through
+// that part.
+//
 // Not promised: a rebuilt index forgets deletions whose space was not reclaimed. Such blocks come
 // back and stay until the next collection.
 //

@@ -2,6 +2,7 @@ package packs
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,17 +22,32 @@ var errDamaged = errors.New("the stored copy is damaged")
 // Get returns a block in a new buffer, or ErrNotFound. Kept means that the caller needs the block
 // beyond this read, so a cached one is copied to a pack of kept blocks.
 func (s *Store) Get(class Class, hash multihash.Multihash) ([]byte, error) {
-	return s.GetInto(nil, class, hash)
+	return s.Read(context.Background(), hash, ReadOptions{Class: class})
 }
 
-// GetInto is Get, but reads the block into buffer if it fits.
-func (s *Store) GetInto(buffer []byte, class Class, hash multihash.Multihash) ([]byte, error) {
-	for {
+// ReadOptions are the options of a read.
+type ReadOptions struct {
+	Class  Class
+	Buffer []byte // the block is read into it, if it fits and is on the disk
+	// LocalOnly refuses a read that needs the place, with ErrCold.
+	LocalOnly bool
+	// CacheCold keeps a copy of a cold block in the cache, if there is space.
+	CacheCold bool
+}
+
+// Read is Get with options. If the place fails, the error is ErrCannotRead.
+func (s *Store) Read(ctx context.Context, hash multihash.Multihash, o ReadOptions) ([]byte, error) {
+	for class := o.Class; ; {
 		at, err := s.find(hash)
 		if err != nil {
 			return nil, err
 		}
-		data, err := s.readBlock(buffer, at)
+		data, err := s.readBlock(o.Buffer, at)
+		if errors.Is(err, ErrCold) {
+			if data, err = s.readCold(ctx, packEntry{hash, at}, o); errors.Is(err, ErrNotFound) {
+				return nil, ErrNotFound
+			}
+		}
 		switch {
 		case err == nil && (class == Cached || at.class == Kept):
 			err = s.touch(class, hash, at)
@@ -57,7 +73,7 @@ func (s *Store) Size(class Class, hash multihash.Multihash) (int, error) {
 	switch {
 	case err != nil:
 		return 0, err
-	case at.damaged:
+	case s.isLost(at):
 		return 0, errors.Join(ErrNotFound, s.touch(class, hash, at))
 	case class == Kept && at.class == Cached:
 		_, err = s.Get(Kept, hash)
@@ -67,14 +83,19 @@ func (s *Store) Size(class Class, hash multihash.Multihash) (int, error) {
 	return int(at.length), err
 }
 
-// Stored returns the size of a kept block that this process has stored, whose copy needs no check.
-// Otherwise it returns ErrNotFound. The caller needs the block from now on, as in Get.
+// Stored returns the size of a kept block whose copy needs no check: this process has stored it,
+// or it is cold and the place has its pack. Otherwise it returns ErrNotFound. The caller needs the
+// block from now on, as in Get.
 func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	at, err := s.find(hash)
 	if err != nil {
 		return 0, err
 	}
-	if at.damaged || at.class != Kept || at.pack < s.firstPack {
+	sure := at.pack >= s.firstPack
+	if state := s.cold.stateOf(at); state.cold {
+		sure = !at.damaged && s.cold.confirm(state.object)
+	}
+	if at.damaged || at.class != Kept || !sure {
 		return 0, ErrNotFound
 	}
 	return int(at.length), s.touch(Kept, hash, at)
@@ -88,8 +109,12 @@ func (s *Store) find(hash multihash.Multihash) (at location, err error) {
 	return at, err
 }
 
-// readBlock reads and checks the copy of a block, into data if it fits.
+// readBlock reads and checks the copy of a block, into data if it fits. It returns ErrCold if the
+// copy is only in the place.
 func (s *Store) readBlock(data []byte, at location) ([]byte, error) {
+	if s.cold.stateOf(at).cold {
+		return nil, ErrCold
+	}
 	defer s.opts.Volume.Begin().End()
 	if data == nil || len(data) < int(at.length) {
 		data = make([]byte, at.length)
@@ -107,6 +132,8 @@ func (s *Store) readBlock(data []byte, at location) ([]byte, error) {
 			return nil, errDamaged
 		case errors.Is(err, os.ErrClosed): // evicted from the open files; reopen it
 			s.files.Remove(at.pack)
+		case isPackLost(err) && s.cold.stateOf(at).cold:
+			return nil, ErrCold
 		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), isPackLost(err):
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		default:
@@ -131,6 +158,10 @@ func (s *Store) file(at location) (*os.File, error) {
 	if old, ok, _ := s.files.PeekOrAdd(at.pack, f); ok {
 		_ = f.Close()
 		return old, nil
+	}
+	if s.cold.stateOf(at).cold { // an open file would keep its space
+		s.files.Remove(at.pack)
+		return nil, os.ErrNotExist
 	}
 	return f, nil
 }
@@ -162,6 +193,15 @@ func (s *Store) markDamaged(hash multihash.Multihash, at location,
 			return false, err
 		}
 	}
+	if s.rescue(packEntry{hash, at}) {
+		return true, nil
+	}
+	return s.markCopyDamaged(hash, at, s.path(at.pack, at.class), cause)
+}
+
+// markCopyDamaged is markDamaged for a copy that nothing can replace. file is for the log.
+func (s *Store) markCopyDamaged(hash multihash.Multihash, at location, file string,
+	cause error) (moved bool, err error) {
 	known := true
 	err = s.edit(func(b batch) error {
 		now, err := lookUp(b.db, hash)
@@ -177,7 +217,7 @@ func (s *Store) markDamaged(hash multihash.Multihash, at location,
 		return b.markDamaged(hash, now)
 	})
 	if !known && !moved && err == nil {
-		s.reportDamage(s.path(at.pack, at.class), cause, "cid", cid.NewCidV1(at.codec, hash))
+		s.reportDamage(file, cause, "cid", cid.NewCidV1(at.codec, hash))
 	}
 	if errors.Is(err, ErrNotFound) {
 		return false, nil

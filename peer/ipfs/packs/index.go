@@ -74,7 +74,7 @@ func (s *Store) openIndex() (*index, error) {
 			return x, s.removeIndexes(number)
 		}
 	}
-	if last > 0 || len(s.packs) > 0 {
+	if last > 0 || len(s.everyPack()) > 0 {
 		s.opts.Logger.Warn("the index of blocks is lost or damaged; rebuilding it", "packs", len(s.packs))
 	}
 	x, err := s.rebuild(last + 1)
@@ -161,12 +161,9 @@ func (s *Store) rebuild(number int) (*index, error) {
 
 // fillIndex adds the packs in an order that lets the preferred copy of a block win.
 func (s *Store) fillIndex(db *database.DB) error {
-	order := slices.SortedFunc(maps.Values(s.packs), func(a, b *pack) int {
-		return cmp.Or(cmp.Compare(b.class, a.class), cmp.Compare(a.number, b.number))
-	})
-	for _, p := range order {
+	for _, p := range s.byPreference() {
 		err := s.indexPack(db, p)
-		if isPackLost(err) {
+		if isPackLost(err) && p.object == nil {
 			delete(s.packs, p.number)
 			s.reportLost(p.number, err)
 			continue
@@ -189,22 +186,60 @@ func (s *Store) fillIndex(db *database.DB) error {
 	if err != nil {
 		return err
 	}
+	s.cold.noteRevival()
 	return b.Commit(pebble.Sync)
+}
+
+// everyPack returns the local and the cold packs. The caller holds mu.
+func (s *Store) everyPack() []*pack {
+	return append(slices.Collect(maps.Values(s.packs)), s.cold.matching((*pack).isCold)...)
+}
+
+// byPreference returns all packs: cached, absent, cold and then local ones, each oldest first.
+func (s *Store) byPreference() []*pack {
+	rank := func(p *pack) int {
+		switch {
+		case p.class == Cached:
+			return 0
+		case !p.isCold():
+			return 3
+		case p.object.absent:
+			return 1
+		}
+		return 2
+	}
+	all := s.everyPack()
+	slices.SortFunc(all, func(a, b *pack) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.number, b.number))
+	})
+	return all
+}
+
+// blocksToIndex returns the blocks of a pack for a new index, and sets the pack's length.
+func (s *Store) blocksToIndex(p *pack) ([]packEntry, error) {
+	if p.object != nil {
+		return s.listedBlocks(s.cold.ctx, p)
+	}
+	blocks, err := s.contents(p)
+	if err != nil {
+		return nil, err
+	}
+	info, err := os.Stat(s.path(p.number, p.class))
+	if err != nil {
+		return nil, err
+	}
+	p.end = info.Size()
+	p.synced = info.Size()
+	cutOff := func(f packEntry) bool { return f.at.end() > p.end }
+	return slices.DeleteFunc(blocks, cutOff), nil
 }
 
 // indexPack adds the blocks of a pack to a new index.
 func (s *Store) indexPack(db *database.DB, p *pack) error {
-	blocks, err := s.contents(p)
+	blocks, err := s.blocksToIndex(p)
 	if err != nil {
 		return err
 	}
-	info, err := os.Stat(s.path(p.number, p.class))
-	if err != nil {
-		return err
-	}
-	p.end = info.Size()
-	p.synced = info.Size()
-	blocks = slices.DeleteFunc(blocks, func(f packEntry) bool { return f.at.end() > p.end }) // cut off
 	for chunk := range slices.Chunk(blocks, 4096) {
 		b := db.NewBatch()
 		for _, f := range chunk {
@@ -232,9 +267,13 @@ func (s *Store) recount(db *database.DB) error {
 	}
 	b := db.NewBatch()
 	defer b.Close()
-	for _, p := range s.packs {
-		p.live = live[p.number]
-		if err := b.Set(packKey(p.number), p.encode(), nil); err != nil {
+	for _, p := range s.everyPack() {
+		s.cold.update(p, func() {
+			if p.live = live[p.number]; p.object != nil {
+				p.object.retiredAt = 0 // swept blocks are back
+			}
+		})
+		if err := setRecords(b, p); err != nil {
 			return err
 		}
 	}
@@ -273,11 +312,17 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 }
 
 func lookUp(db *database.DB, hash multihash.Multihash) (location, error) {
-	value, closer, err := db.Get(blockKey(hash))
+	return lookUpKey(db, blockKey(hash))
+}
+
+// lookUpKey returns the location under a key that ends with a hash.
+func lookUpKey(db *database.DB, key []byte) (location, error) {
+	value, closer, err := db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return location{}, ErrNotFound
 	}
 	if err != nil {
+		hash := multihash.Multihash(key[1:])
 		return location{}, fmt.Errorf("look up block %s: %w", hash.B58String(), err)
 	}
 	defer closer.Close()

@@ -39,13 +39,17 @@ func (s *Store) NoteLeaf(hash multihash.Multihash, data []byte) error {
 	if !isLeaf(data) {
 		return nil
 	}
-	sum := checksum(data)
+	return s.flagLeaf(hash, checksum(data), len(data))
+}
+
+// flagLeaf flags a block as a leaf, if its stored copy has the given checksum and length.
+func (s *Store) flagLeaf(hash multihash.Multihash, sum uint32, length int) error {
 	return s.edit(func(b batch) error {
 		at, err := lookUp(b.db, hash)
 		if errors.Is(err, ErrNotFound) {
 			return nil
 		}
-		if err != nil || at.leaf || at.sum != sum || int(at.length) != len(data) {
+		if err != nil || at.leaf || at.sum != sum || int(at.length) != length {
 			return err
 		}
 		at.leaf = true

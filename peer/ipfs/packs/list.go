@@ -15,12 +15,18 @@ import (
 //	item     uvarint length of the multihash, multihash, uvarint codec,
 //	         offset, length, CRC32C (4 each)
 //	trailer  how much of the pack the list covers (8), CRC32C of all before (4)
+//
+// The list of an uploaded pack begins with coldListMagic, and each item ends with a byte of flags.
 const (
-	listMagic   = "packlst1"
-	listSuffix  = ".list"
-	listTrailer = 12
-	usualItem   = 48 // bytes, with SHA2-256
+	listMagic     = "packlst1"
+	coldListMagic = "packlst2"
+	listSuffix    = ".list"
+	listTrailer   = 12
+	usualItem     = 48 // bytes, with SHA2-256
 )
+
+// The flags of an item: see isLeaf and mayHaveLinks.
+const itemLeaf, itemLinks = 1, 2
 
 var errList = errors.New("damaged list of a pack")
 
@@ -39,8 +45,29 @@ func appendTrailer(b []byte, covers int64) []byte {
 	return binary.BigEndian.AppendUint32(b, checksum(b))
 }
 
+// encodeColdList returns the list of an uploaded pack.
+func encodeColdList(blocks []packEntry, covers int64) []byte {
+	b := append(make([]byte, 0, (len(blocks)+1)*(usualItem+1)), coldListMagic...)
+	for _, f := range blocks {
+		flags := byte(0)
+		if f.at.leaf {
+			flags |= itemLeaf
+		}
+		if f.at.links {
+			flags |= itemLinks
+		}
+		b = append(appendItem(b, f.hash, f.at), flags)
+	}
+	return appendTrailer(b, covers)
+}
+
 func decodeList(b []byte) (blocks []packEntry, covers int64, err error) {
-	if len(b) < len(listMagic)+listTrailer || string(b[:len(listMagic)]) != listMagic {
+	return decodeListOf(listMagic, b)
+}
+
+// decodeListOf decodes a list that begins with a magic text.
+func decodeListOf(magic string, b []byte) (blocks []packEntry, covers int64, err error) {
+	if len(b) < len(magic)+listTrailer || string(b[:len(magic)]) != magic {
 		return nil, 0, errList
 	}
 	body := b[:len(b)-4]
@@ -50,11 +77,17 @@ func decodeList(b []byte) (blocks []packEntry, covers int64, err error) {
 	}
 	covers = int64(binary.BigEndian.Uint64(body[len(body)-8:]))
 	blocks = make([]packEntry, 0, len(body)/usualItem)
-	for rest := body[len(listMagic) : len(body)-8]; len(rest) > 0; {
+	for rest := body[len(magic) : len(body)-8]; len(rest) > 0; {
 		var f packEntry
 		f, rest, err = decodeItem(rest)
 		if err != nil {
 			return nil, 0, err
+		}
+		if magic == coldListMagic {
+			if len(rest) == 0 {
+				return nil, 0, errList
+			}
+			f.at.leaf, f.at.links, rest = rest[0]&itemLeaf != 0, rest[0]&itemLinks != 0, rest[1:]
 		}
 		blocks = append(blocks, f)
 	}

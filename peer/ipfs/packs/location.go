@@ -12,6 +12,9 @@ const (
 	keyBlock      = 'b' // then the multihash: a location
 	keyBad        = 'd' // then the multihash, for each entry that is marked as damaged
 	keyPack       = 'p' // then the pack's number, 4 bytes: a packRecord
+	keyCold       = 'o' // then the pack's number, 4 bytes: a coldRecord
+	keyCopy       = 's' // then the multihash of a cold block: the location of its copy in the cache
+	keySampled    = 'k' // the number of the cold pack that was verified last, 4 bytes
 	keyNext       = 'n' // the number of the next pack, 4 bytes
 	keyGeneration = 'g' // the current generation, 4 bytes
 	keyWhole      = 'w' // present once the index covers all packs
@@ -41,6 +44,7 @@ type location struct {
 	class   Class
 	damaged bool // a read has failed since the block was stored
 	leaf    bool // the stored bytes have no links as dag-pb; false: they have, or nobody has looked
+	links   bool // see mayHaveLinks; only the lists of uploaded packs store it
 	codec   uint64
 }
 

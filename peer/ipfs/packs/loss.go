@@ -91,7 +91,8 @@ func (s *Store) MarkChecked(after Losses, whole bool) {
 
 // Intact reports whether the store has all blocks that running requests have stored or found.
 func (s *Store) Intact() bool {
-	return s.counts.missing.Load() == 0 && s.counts.rebuilds.Load() == 0 && s.Reachable() == nil
+	return s.counts.missing.Load() == 0 && s.counts.rebuilds.Load() == 0 && s.Reachable() == nil &&
+		s.cold.intact()
 }
 
 // Reachable returns the failure of the last search for lost packs, as when their volume is gone.
@@ -104,7 +105,7 @@ func (s *Store) Reachable() error {
 
 // Keep returns nil if the index has a block as kept, and ErrNotFound if it is absent or damaged. It
 // copies a cached block to a pack of kept blocks. leaf is as in IsLeaf. It does not mark the block
-// as used.
+// as used. While the place is in doubt, it returns ErrCannotRead for a cold block.
 func (s *Store) Keep(hash multihash.Multihash) (leaf bool, err error) {
 	if err := s.Reachable(); err != nil {
 		return false, err
@@ -112,12 +113,22 @@ func (s *Store) Keep(hash multihash.Multihash) (leaf bool, err error) {
 	at, err := s.find(hash)
 	switch {
 	case err != nil:
-	case at.damaged:
+	case s.isLost(at):
 		err = ErrNotFound
 	case at.class == Cached:
 		_, err = s.Get(Kept, hash)
+	default:
+		err = s.cold.doubtAbout(at)
 	}
 	return at.leaf, err
+}
+
+// isLost reports whether a copy is damaged, or in an absent pack.
+func (s *Store) isLost(at location) bool { return at.damaged || s.cold.stateOf(at).absent }
+
+// usable reports whether Keep would accept a copy as it is.
+func (s *Store) usable(at location) bool {
+	return at.class == Kept && !s.isLost(at) && s.cold.doubtAbout(at) == nil
 }
 
 // FindLost finds packs whose files are gone or too short. Reads of open files do not notice that.
@@ -195,6 +206,13 @@ func (s *Store) markPacksLost(lost ...lostPack) error {
 			continue
 		}
 		s.reportLost(l.number, l.cause)
+		if p.object != nil { // the place has its blocks
+			s.markCold(p)
+			if err := s.removeFiles(p); err != nil {
+				return err
+			}
+			continue
+		}
 		if l.short {
 			left[l.number] = max(l.size, int64(len(header)))
 			continue
@@ -218,7 +236,7 @@ func (s *Store) markPacksLost(lost ...lostPack) error {
 }
 
 func (s *Store) abandonWriterOf(p *pack) {
-	if w := s.writers[p.class]; w != nil && w.pack == p {
+	if w := s.writerOf(p); w != nil {
 		s.abandon(w)
 	}
 }

@@ -25,6 +25,9 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
+	if err := s.openCold(sizes); err != nil {
+		return err
+	}
 	x, err := s.openIndex()
 	if err != nil {
 		return err
@@ -40,6 +43,7 @@ func (s *Store) open() error {
 	if err != nil {
 		return errors.Join(err, s.index.db.Close())
 	}
+	s.checkPlace()
 	return nil
 }
 
@@ -113,6 +117,10 @@ func (s *Store) reconcileIndex(sizes map[uint32]int64) error {
 	if err := db.Delete(packKey(checkedPack), pebble.NoSync); err != nil {
 		return err
 	}
+	unindexed, err := s.applyColdRecords(records)
+	if err != nil {
+		return err
+	}
 	if err := s.applyRecords(records, sizes); err != nil {
 		return err
 	}
@@ -131,6 +139,9 @@ func (s *Store) reconcileIndex(sizes map[uint32]int64) error {
 	s.next = max(s.next, binary.BigEndian.Uint32(next))
 	s.generation.Store(binary.BigEndian.Uint32(generation))
 	if err := s.recoverPacks(sizes, clean); err != nil {
+		return err
+	}
+	if err := s.indexCold(unindexed); err != nil {
 		return err
 	}
 	if !clean || !checked {
@@ -208,7 +219,8 @@ func (s *Store) resume(sizes map[uint32]int64) {
 		}
 	}
 	for class, p := range last {
-		if p == nil || p.end >= packSize || p.listBytes >= maxListBytes || sizes[p.number] != p.end {
+		if p == nil || p.end >= s.fullAt || p.listBytes >= maxListBytes || sizes[p.number] != p.end ||
+			p.object != nil {
 			continue
 		}
 		if w, err := s.reopen(p); err == nil { // on an error a new pack takes the next block

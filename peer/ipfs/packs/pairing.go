@@ -57,7 +57,7 @@ var errSampled = errors.New("the sample is complete")
 func (s *Store) isForeign(db *database.DB) (bool, error) {
 	sample, sampled := make(map[*pack][]packEntry), 0
 	err := eachLocation(db, func(hash multihash.Multihash, at location) error {
-		if p := s.packs[at.pack]; p != nil && !at.damaged {
+		if p := s.packOf(at.pack); p != nil && !at.damaged {
 			sample[p] = append(sample[p], packEntry{slices.Clone(hash), at})
 		}
 		if sampled++; sampled == sampledBlocks {
@@ -70,6 +70,9 @@ func (s *Store) isForeign(db *database.DB) (bool, error) {
 	}
 	for p, entries := range sample {
 		listed, covers := s.readList(p)
+		if p.isCold() {
+			listed, covers, _ = s.readColdList(p) // a damaged list covers nothing
+		}
 		for _, e := range entries {
 			same := func(l packEntry) bool {
 				return l.at.offset == e.at.offset && bytes.Equal(l.hash, e.hash)

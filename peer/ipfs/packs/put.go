@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
@@ -48,10 +49,7 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 		sums[i] = checksum(b.Data)
 	}
 	if admit != nil {
-		if err := admit(class, int64(total)); err != nil {
-			if s.hasAll(class, blocks) {
-				return nil
-			}
+		if done, err := s.awaitAdmission(admit, class, blocks, int64(total)); done || err != nil {
 			return err
 		}
 	}
@@ -59,20 +57,49 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 	if err != nil {
 		return err
 	}
-	for i := range here {
-		if err := s.putExisting(class, blocks[i], sums[i], here[i]); err != nil {
+	var again []blockCopy
+	for i, at := range here {
+		err := s.putExisting(class, blocks[i], sums[i], at)
+		if errors.Is(err, errUploaded) {
+			again = append(again, blockCopy{packEntry{blocks[i].Hash, at}, blocks[i].Data})
+		} else if err != nil {
 			return err
 		}
 	}
+	if err := s.moveSafely(again); err != nil {
+		return err
+	}
 	s.advise()
 	return s.syncEarly()
+}
+
+// awaitAdmission asks for space, and waits while uploads free the disk. done says that the blocks
+// need none.
+func (s *Store) awaitAdmission(admit func(Class, int64) error, class Class, blocks []Block,
+	bytes int64) (done bool, err error) {
+	for {
+		deleted := s.cold.deletedFiles()
+		if err = admit(class, bytes); err == nil {
+			return false, nil
+		}
+		if s.hasAll(class, blocks) {
+			return true, nil
+		}
+		diskFull := errors.Is(err, syscall.ENOSPC) && !errors.Is(err, ErrPlaceFull)
+		if class != Kept || !diskFull || !s.awaitDisk(deleted) {
+			return false, err
+		}
+	}
 }
 
 // hasAll reports whether all blocks are stored already, so that putting them needs no free space.
 func (s *Store) hasAll(class Class, blocks []Block) bool {
 	for _, b := range blocks {
 		at, err := s.find(b.Hash)
-		if err != nil || at.damaged || at.class > class || s.touch(class, b.Hash, at) != nil {
+		if err != nil || s.isLost(at) || at.class > class || s.touch(class, b.Hash, at) != nil {
+			return false
+		}
+		if state := s.cold.stateOf(at); state.cold && class == Kept && !s.cold.confirm(state.object) {
 			return false
 		}
 	}
@@ -111,14 +138,20 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 }
 
 // putExisting checks that the stored copy of a block is intact and has the wanted class, and
-// replaces it if not.
+// replaces it if not. It returns errUploaded if the caller must do that with moveSafely.
 func (s *Store) putExisting(class Class, block Block, sum uint32, at location) error {
-	if at.class <= class && !at.damaged {
+	if at.class <= class && !s.isLost(at) {
 		data, err := s.readBlock(nil, at)
-		if err == nil && bytes.Equal(data, block.Data) {
-			if err = s.touch(class, block.Hash, at); !errors.Is(err, ErrNotFound) {
-				return err
-			}
+		switch state := s.cold.stateOf(at); {
+		case err == nil && bytes.Equal(data, block.Data):
+			err = s.touch(class, block.Hash, at)
+		case state.object != nil && sum == at.sum:
+			err = s.putUploaded(class, block, at, state)
+		default:
+			err = ErrNotFound
+		}
+		if !errors.Is(err, ErrNotFound) {
+			return err
 		}
 	}
 	return s.edit(func(b batch) error {
@@ -127,14 +160,14 @@ func (s *Store) putExisting(class Class, block Block, sum uint32, at location) e
 		case errors.Is(err, ErrNotFound):
 		case err != nil:
 			return err
-		case !now.sameCopy(at) && !now.damaged && now.class <= class:
+		case !now.sameCopy(at) && !s.isLost(now) && now.class <= class:
 			if class == Kept { // another call has stored or moved it
 				now.used = s.generation.Load()
 			}
 			return b.Set(blockKey(block.Hash), now.encode(), nil)
 		default:
 			class = min(class, now.class) // a put as Cached may have repaired a kept block
-			if now.damaged {
+			if s.isLost(now) {
 				s.counts.repaired.Add(1)
 			}
 			if err := b.forget(block.Hash, now); err != nil {
@@ -182,32 +215,48 @@ func (b batch) append(class Class, block Block, sum uint32) error {
 
 // appendUsed is append for a block that was last needed in the given generation.
 func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
-	w, err := b.writer(class)
+	p, at, err := b.write(lane(class), block, sum)
 	if err != nil {
 		return err
+	}
+	at.used = used
+	return b.set(p, block.Hash, at)
+}
+
+// write writes a block to the pack of a lane. The index does not learn of the copy.
+func (b batch) write(l lane, block Block, sum uint32) (*pack, location, error) {
+	w, err := b.writer(l)
+	if err != nil {
+		return nil, location{}, err
 	}
 	head := sectionHead(block.Codec, block.Hash, len(block.Data))
 	if err := w.write(head, block.Data); err != nil {
 		b.store.abandon(w)
-		return err
+		return nil, location{}, err
 	}
 	at := location{
 		pack: w.pack.number, offset: uint32(w.head) + uint32(len(head)), length: uint32(len(block.Data)),
-		sum: sum, used: used, class: class, codec: block.Codec, leaf: isLeaf(block.Data),
+		sum: sum, class: l.class(), codec: block.Codec, leaf: isLeaf(block.Data),
 	}
 	end := w.head + int64(len(head)+len(block.Data))
-	if block.Copy && class == Kept && len(block.Data) >= minCopyBytes {
+	if block.Copy && at.class == Kept && len(block.Data) >= minCopyBytes {
 		b.store.copies.add(extent{w.pack.number, w.head, end})
 	}
 	w.head = end
 	w.list = appendItem(w.list, block.Hash, at)
-	b.live[w.pack] += packedSize(block.Hash, at.length)
-	return b.Set(blockKey(block.Hash), at.encode(), nil)
+	b.live[w.pack] += 0 // so that commit stores the new length
+	return w.pack, at, nil
+}
+
+// set adds the entry of a block in a pack. The caller has called forget for an old one.
+func (b batch) set(p *pack, hash multihash.Multihash, at location) error {
+	b.live[p] += packedSize(hash, at.length)
+	return b.Set(blockKey(hash), at.encode(), nil)
 }
 
 // forget deletes the entry of a block.
 func (b batch) forget(hash multihash.Multihash, old location) error {
-	if p := b.store.packs[old.pack]; p != nil {
+	if p := b.store.packOf(old.pack); p != nil {
 		b.live[p] -= packedSize(hash, old.length)
 	}
 	if old.damaged {
@@ -249,7 +298,7 @@ func (b batch) markDamaged(hash multihash.Multihash, at location) error {
 // lookup would find again after a crash.
 func (b batch) commit() error {
 	s := b.store
-	if b.Empty() {
+	if b.Empty() && len(b.live) == 0 {
 		return nil
 	}
 	for _, w := range s.writers {
@@ -265,7 +314,7 @@ func (b batch) commit() error {
 		s.dirty[w.pack] = true
 	}
 	for p, change := range b.live {
-		p.live += change
+		s.cold.update(p, func() { p.live += change })
 		if err := b.Set(packKey(p.number), p.encode(), nil); err != nil {
 			return err
 		}

@@ -66,7 +66,11 @@ func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err er
 			freed += size
 		}
 	}
-	return freed, err
+	if err != nil {
+		return freed, err
+	}
+	uploaded, err := s.reclaimUploaded(ctx)
+	return freed + uploaded, err
 }
 
 // wastes reports whether removed blocks take more than a share of a pack.
@@ -76,14 +80,20 @@ func (p *pack) wastes(share float64) bool { return float64(p.live) < float64(p.e
 const maxSmallPacks = 8
 
 // isSmall reports whether a pack is less than half full.
-func (p *pack) isSmall() bool { return p.end < packSize/2 && p.listBytes < maxListBytes/2 }
+func (p *pack) isSmall(fullAt int64) bool {
+	return p.end < fullAt/2 && p.listBytes < maxListBytes/2
+}
 
 // Merge combines small packs when there are many. Every crash leaves one, because only a pack that
 // was closed properly takes more blocks.
 func (s *Store) Merge(ctx context.Context) error {
+	tolerated := maxSmallPacks
+	if s.cold != nil { // small packs are not uploaded, and the disk may be small
+		tolerated = 2
+	}
 	for _, class := range []Class{Kept, Cached} {
-		small := s.sealed(func(p *pack) bool { return p.class == class && p.isSmall() })
-		if len(small) <= maxSmallPacks {
+		small := s.sealed(func(p *pack) bool { return p.class == class && p.isSmall(s.fullAt) })
+		if len(small) <= tolerated {
 			continue
 		}
 		for _, p := range small {
@@ -95,17 +105,40 @@ func (s *Store) Merge(ctx context.Context) error {
 	return nil
 }
 
-// sealed returns the matching packs that are closed for writes, oldest first.
+// sealed returns the matching packs that are closed for writes and not uploaded, oldest first.
 func (s *Store) sealed(matches func(*pack) bool) (all []*pack) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.packs {
-		if w := s.writers[p.class]; (w == nil || w.pack != p) && matches(p) {
+		if s.isIdle(p) && matches(p) {
 			all = append(all, p)
 		}
 	}
-	slices.SortFunc(all, func(a, b *pack) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(all, byNumber)
 	return all
+}
+
+func byNumber(a, b *pack) int { return cmp.Compare(a.number, b.number) }
+
+// isIdle reports whether a pack is only on the disk, and takes no more blocks. The caller holds mu.
+func (s *Store) isIdle(p *pack) bool {
+	return s.writerOf(p) == nil && p.object == nil && p.reserved == 0
+}
+
+// beginEmptying keeps a pack from being uploaded until end is called. ok is false if it is too
+// late for that.
+func (s *Store) beginEmptying(p *pack) (end func(), ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.isIdle(p) {
+		return nil, false
+	}
+	p.emptying++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		p.emptying--
+	}, true
 }
 
 // compact copies the live blocks of a pack to the current one, and removes the pack.
@@ -119,6 +152,11 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 // emptyPack passes the blocks of a pack to takeOut in small steps, and then removes the pack.
 // takeOut must leave no index entry that points to the given copies.
 func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]packEntry) error) error {
+	end, ok := s.beginEmptying(p)
+	if !ok {
+		return nil
+	}
+	defer end()
 	rebuilds := s.counts.rebuilds.Load()
 	blocks, err := s.contents(p)
 	if isPackLost(err) {
@@ -133,7 +171,7 @@ func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]packEntry
 		}
 		loops.Of(ctx).Advance()
 		n := stepOf(blocks)
-		if err := takeOut(blocks[:n]); err != nil {
+		if err := errors.Join(takeOut(blocks[:n]), s.dropCopies(blocks[:n]...)); err != nil {
 			return err
 		}
 		blocks = blocks[n:]
@@ -207,9 +245,19 @@ func (s *Store) removePack(p *pack, rebuilds int64) error {
 		return err
 	}
 	// After this sync, no entry on the disk points into the pack.
-	if err := s.read(func(db *database.DB) error { return db.LogData(nil, pebble.Sync) }); err != nil {
+	if err := s.syncIndex(); err != nil {
 		return err
 	}
+	defer s.cold.noteDeleted()
+	return s.removeFiles(p)
+}
+
+func (s *Store) syncIndex() error {
+	return s.read(func(db *database.DB) error { return db.LogData(nil, pebble.Sync) })
+}
+
+// removeFiles removes the local file of a pack, and its list.
+func (s *Store) removeFiles(p *pack) error {
 	s.step()
 	defer s.opts.Volume.Begin().End()
 	s.files.Remove(p.number)
@@ -238,6 +286,11 @@ func (s *Store) forgetPack(p *pack, rebuilds int64) error {
 		if err := db.Delete(packKey(p.number), pebble.NoSync); err != nil {
 			return err
 		}
+		if p.stays {
+			if err := db.Delete(coldKey(p.number), pebble.NoSync); err != nil {
+				return err
+			}
+		}
 		delete(s.packs, p.number) // before change can rebuild the index
 		delete(s.dirty, p)
 		return nil
@@ -247,7 +300,7 @@ func (s *Store) forgetPack(p *pack, rebuilds int64) error {
 // Each calls f for every intact block of a snapshot, with its size.
 func (s *Store) Each(ctx context.Context, f func(hash multihash.Multihash, size int) error) error {
 	return s.eachEntry(ctx, func(hash multihash.Multihash, at location) error {
-		if at.damaged {
+		if s.isLost(at) {
 			return nil
 		}
 		return f(bytes.Clone(hash), int(at.length))

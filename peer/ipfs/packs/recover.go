@@ -107,7 +107,7 @@ func (s *Store) recoverMoved(wanted map[string]bool) error {
 		return err
 	}
 	for _, p := range s.sealed(func(p *pack) bool {
-		return p.class == Kept && (p.isSmall() || p.wastes(SweptWaste))
+		return p.class == Kept && (p.isSmall(packSize) || p.wastes(SweptWaste))
 	}) {
 		blocks, err := s.contents(p)
 		if err != nil {
@@ -143,8 +143,7 @@ func (s *Store) recover(p *pack, blocks []packEntry) error {
 			if err != nil && !errors.Is(err, ErrNotFound) {
 				return err
 			}
-			b.live[p] += packedSize(f.hash, f.at.length)
-			if err := b.Set(blockKey(f.hash), f.at.encode(), nil); err != nil {
+			if err := b.set(p, f.hash, f.at); err != nil {
 				return err
 			}
 		}

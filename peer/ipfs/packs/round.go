@@ -116,13 +116,15 @@ func (s *Store) Verified() time.Time {
 
 // readRecord reads a value of a fixed size from the index. An absent one is zero.
 func (s *Store) readRecord(key byte, into any) error {
-	return s.read(func(db *database.DB) error {
-		value, _, err := getValue(db, []byte{key}, binary.Size(into))
-		if err == nil {
-			_, err = binary.Decode(value, binary.BigEndian, into)
-		}
-		return err
-	})
+	return s.read(func(db *database.DB) error { return readRecordOf(db, []byte{key}, into) })
+}
+
+func readRecordOf(db *database.DB, key []byte, into any) error {
+	value, _, err := getValue(db, key, binary.Size(into))
+	if err == nil {
+		_, err = binary.Decode(value, binary.BigEndian, into)
+	}
+	return err
 }
 
 func (s *Store) writeRecord(key byte, record any) error {

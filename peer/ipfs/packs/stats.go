@@ -12,9 +12,11 @@ type counts struct {
 
 // Stats describes the store.
 type Stats struct {
-	Kept     int64 // bytes of packs of kept blocks
+	Kept     int64 // bytes of local packs of kept blocks
+	Staying  int64 // the part of Kept that is never uploaded, because it has links
+	Cold     int64 // bytes of the blocks that are only in cold packs
 	Cached   int64 // bytes of packs of cached blocks
-	Index    int64 // bytes of the index
+	Index    int64 // bytes of the index, and of the lists of uploaded packs
 	Damaged  int64 // cases of damage found since the start
 	Rebuilds int64 // rebuilds of the index since the start
 	Missing  int64 // currently damaged or lost blocks
@@ -23,6 +25,9 @@ type Stats struct {
 
 // Used returns how many bytes the store takes on the disk.
 func (s Stats) Used() int64 { return s.Kept + s.Cached + s.Index }
+
+// Held returns the bytes of kept blocks, on the disk or in the place.
+func (s Stats) Held() int64 { return s.Kept + s.Cold }
 
 // Stats returns the store's statistics.
 func (s *Store) Stats() Stats {
@@ -40,6 +45,12 @@ func (s *Store) Stats() Stats {
 		} else {
 			all.Kept += p.end
 		}
+		if p.stays {
+			all.Staying += p.end
+		}
 	}
+	totals := s.cold.sum()
+	all.Cold = totals.coldLive
+	all.Index += totals.listBytes
 	return all
 }

@@ -47,6 +47,8 @@ type Options struct {
 	Admit func(class Class, bytes int64) error
 	// Volume observes the I/O of the packs and the index. It may be nil.
 	Volume *disk.Volume
+	// Cold names the place of cold packs. If it is nil, all packs stay on the disk.
+	Cold *ColdOptions
 
 	step func() // called between steps of a change, for crash tests
 }
@@ -57,14 +59,17 @@ type Store struct {
 	files     *lru.Cache[uint32, *os.File] // for reads
 	firstPack uint32                       // the number of this process's first pack
 
+	fullAt int64      // the length of a full pack
+	cold   *coldPacks // nil without Options.Cold
+
 	indexMu sync.Mutex // guards the two fields below
 	index   *index
 	closed  bool
 
-	mu           sync.Mutex // held to change packs or the index
-	packs        map[uint32]*pack
-	writers      [2]*writer // by class; nil before the first write
-	next         uint32     // number of the next pack
+	mu           sync.Mutex       // held to change packs or the index
+	packs        map[uint32]*pack // those with a local file
+	writers      [lanes]*writer   // nil before the first write
+	next         uint32           // number of the next pack
 	dirty        map[*pack]bool
 	dirDirty     bool // the directory has a new entry that may not be synced
 	written      uint64
@@ -88,6 +93,13 @@ type pack struct {
 	class     Class
 	listBytes int64 // the length of its list when it was last closed; 0 without a list
 	packRecord
+
+	object *object // nil until it is uploaded
+	// reserved counts the uploads of the pack and the moves into it, and emptying its compactions.
+	// They exclude each other.
+	reserved, emptying int
+	uploadName         string // of its object, from the first attempt of its upload
+	stays              bool   // it has almost only blocks with links, so it is not uploaded
 }
 
 // index is an open index with the number of its users.
@@ -109,8 +121,9 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opts: o, files: files, packs: make(map[uint32]*pack), next: 1,
-		dirty: make(map[*pack]bool)}
+		dirty: make(map[*pack]bool), fullAt: packSize}
 	if err := s.open(); err != nil {
+		s.cold.close()
 		return nil, fmt.Errorf("open blocks in %s: %w", o.Dir, err)
 	}
 	s.firstPack = s.next
@@ -127,6 +140,7 @@ func (s *Store) Close() error {
 	if closed {
 		return nil
 	}
+	s.cold.close()
 	x.users.Wait()
 	s.background.Wait()
 	s.mu.Lock()

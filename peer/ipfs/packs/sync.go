@@ -81,7 +81,7 @@ func (s *Store) noteSynced(ends map[*pack]int64) error {
 		b := db.NewBatch()
 		defer b.Close()
 		for p := range ends {
-			if w := s.writers[p.class]; s.packs[p.number] != p || w != nil && w.pack == p {
+			if s.packs[p.number] != p || s.writerOf(p) != nil {
 				continue
 			}
 			if err := b.Set(packKey(p.number), p.encode(), nil); err != nil {

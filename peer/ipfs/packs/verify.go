@@ -28,6 +28,13 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 	}
 	all := s.allPacks()
 	var at Progress
+	var slow []*pack // a bucket is read only on request
+	if s.cold != nil && s.cold.opts.Place.IsDirectory() {
+		slow = s.cold.matching((*pack).isNeededCold)
+	}
+	for _, p := range slow {
+		at.Total += p.end
+	}
 	for _, p := range all {
 		at.Total += p.size
 	}
@@ -37,6 +44,9 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 		}
 		at.Checked += p.size
 		report(at)
+	}
+	if err := s.verifyObjects(ctx, slow, at, report); err != nil {
+		return err
 	}
 	return s.noteVerified()
 }
@@ -130,6 +140,9 @@ func (s *Store) verifyBlock(ctx context.Context, hash multihash.Multihash, at lo
 	_, err := s.readBlock(nil, at)
 	if errors.Is(err, errDamaged) {
 		_, err = s.markDamaged(hash, at, err)
+	}
+	if errors.Is(err, ErrCold) { // its file has gone meanwhile
+		return nil
 	}
 	return err
 }

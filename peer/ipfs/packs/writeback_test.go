@@ -43,12 +43,12 @@ func TestCopiesLeaveThePageCache(t *testing.T) {
 	}
 }
 
-func TestGetIntoUsesABufferThatFits(t *testing.T) {
+func TestReadUsesABufferThatFits(t *testing.T) {
 	s, b := openStore(t, t.TempDir()), blocks(t, 1, 100)[0]
 	put(t, s, Kept, b)
 	for _, size := range []int{99, 100, 101} {
 		buffer := make([]byte, size, 200)
-		got, err := s.GetInto(buffer, Kept, b.Hash)
+		got, err := s.Read(t.Context(), b.Hash, ReadOptions{Buffer: buffer})
 		if err != nil || !bytes.Equal(got, b.Data) {
 			t.Fatalf("a buffer of %d bytes: got other bytes, %v", size, err)
 		}

@@ -9,9 +9,37 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
+// lane selects one of the packs that are open for writes. Each Class has a lane of the same number.
+type lane uint8
+
+const (
+	// linksLane takes the kept blocks with links that leave a cold pack, so that they are not
+	// uploaded and copied again.
+	linksLane = lane(Cached) + 1
+	lanes     = linksLane + 1
+)
+
+func (l lane) class() Class {
+	if l == linksLane {
+		return Kept
+	}
+	return Class(l)
+}
+
+// writerOf returns the writer of a pack, or nil if that is closed for writes. The caller holds mu.
+func (s *Store) writerOf(p *pack) *writer {
+	for _, w := range s.writers {
+		if w != nil && w.pack == p {
+			return w
+		}
+	}
+	return nil
+}
+
 // writer appends to a pack. Store.mu guards it.
 type writer struct {
 	pack    *pack
+	lane    lane
 	file    *os.File
 	buffer  *bufio.Writer
 	list    []byte // of the pack, without a trailer
@@ -53,11 +81,11 @@ func (w *writer) write(head, data []byte) error {
 	return err
 }
 
-// writer returns the pack that takes the next block of a class.
-func (b batch) writer(class Class) (*writer, error) {
+// writer returns the pack that takes the next block of a lane.
+func (b batch) writer(l lane) (*writer, error) {
 	s := b.store
-	if w := s.writers[class]; w != nil {
-		if w.head < packSize && len(w.list) < maxListBytes {
+	if w := s.writers[l]; w != nil {
+		if w.head < s.fullAt && len(w.list) < maxListBytes {
 			return w, nil
 		}
 		if err := s.seal(w); err != nil {
@@ -68,14 +96,15 @@ func (b batch) writer(class Class) (*writer, error) {
 		return nil, err
 	}
 	err := s.opts.Volume.Write(func() (err error) {
-		s.writers[class], err = s.begin(class)
+		s.writers[l], err = s.begin(l)
 		return err
 	})
-	return s.writers[class], err
+	return s.writers[l], err
 }
 
 // begin creates a new pack. Its number is never used again.
-func (s *Store) begin(class Class) (*writer, error) {
+func (s *Store) begin(l lane) (*writer, error) {
+	class := l.class()
 	p := &pack{number: s.next, class: class, packRecord: packRecord{end: int64(len(header))}}
 	file, err := os.OpenFile(s.path(p.number, class), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -88,7 +117,7 @@ func (s *Store) begin(class Class) (*writer, error) {
 	}
 	s.packs[p.number] = p
 	s.dirDirty = true
-	return &writer{pack: p, file: file, buffer: s.buffered(file),
+	return &writer{pack: p, lane: l, file: file, buffer: s.buffered(file),
 		list: []byte(listMagic), head: p.end}, nil
 }
 
@@ -109,7 +138,7 @@ func (s *Store) reopen(p *pack) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &writer{pack: p, file: file, buffer: s.buffered(file),
+	return &writer{pack: p, lane: lane(p.class), file: file, buffer: s.buffered(file),
 		list: raw[:len(raw)-listTrailer], head: p.end}, nil
 }
 
@@ -121,9 +150,10 @@ func (s *Store) seal(w *writer) error {
 		s.abandon(w)
 		return err
 	}
-	s.writers[w.pack.class] = nil
+	s.writers[w.lane] = nil
 	w.pack.end, w.pack.listBytes = w.head, int64(len(w.list))
 	s.dirty[w.pack] = true
+	s.cold.wake()
 	s.step()
 	path := s.path(w.pack.number, w.pack.class) + listSuffix
 	if err := os.WriteFile(path, appendTrailer(w.list, w.head), 0o600); err != nil {
@@ -147,7 +177,7 @@ func (s *Store) rotate() error {
 // abandon closes a pack after a failed write, and truncates the data that is not in the index.
 func (s *Store) abandon(w *writer) {
 	defer s.opts.Volume.Begin().End()
-	s.writers[w.pack.class] = nil
+	s.writers[w.lane] = nil
 	_ = w.file.Truncate(w.pack.end) // on an error scans skip the rest, because its hash is wrong
 	w.buffer.Reset(nil)
 	_ = w.file.Close() // the next sync opens it again

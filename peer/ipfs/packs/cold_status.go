@@ -1,0 +1,124 @@
+package packs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+)
+
+// coldTask is a part of the work on cold packs. A failure of those before tending keeps all local
+// files.
+type coldTask int
+
+const (
+	renewing coldTask = iota
+	uploading
+	cooling
+	tending
+	takingIn
+	coldTasks
+)
+
+// coldHealth is what a store knows about its place.
+type coldHealth struct {
+	serving  bool // ServeCold runs
+	renewed  bool // the last token was written, so the key may write, list and delete
+	failures [coldTasks]error
+
+	doubt        error
+	doubtSince   time.Time // of its latest cause
+	failedProbes int       // in a row
+	probeFailure error
+	unanswered   time.Time // when a write last asked for an object in vain
+
+	listed     time.Time // the beginning of the last complete listing
+	listingDue bool
+	archived   int // needed packs in that listing
+}
+
+// down returns the failure of a place that does not answer.
+func (h coldHealth) down() error {
+	if h.failedProbes < maxFailedProbes {
+		return nil
+	}
+	return h.probeFailure
+}
+
+func (c *coldPacks) currentHealth() coldHealth {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.health
+}
+
+func (c *coldPacks) setHealth(change func(*coldHealth)) {
+	c.mu.Lock()
+	change(&c.health)
+	c.mu.Unlock()
+	c.changed.Wake()
+}
+
+// noteFailure records the result of a task, and logs the first of its failures.
+func (s *Store) noteFailure(ctx context.Context, task coldTask, err error) {
+	was := s.cold.currentHealth().failures[task]
+	if ctx.Err() != nil || err == nil && was == nil {
+		return
+	}
+	s.cold.setHealth(func(h *coldHealth) { h.failures[task] = err })
+	if was == nil {
+		s.opts.Logger.Warn("work on the cold packs has failed; retrying", "error", err)
+	}
+}
+
+// ColdStatus describes the cold packs of a store.
+type ColdStatus struct {
+	Store, Place string
+	Packs        int   // objects in the place
+	Bytes, Live  int64 // their size, and that of the blocks that the index has in them
+	Waiting      int64 // bytes of full packs that are not uploaded yet
+	Retired      int64 // bytes of empty packs that wait for their deletion
+
+	AbsentPacks, ArchivedPacks int
+	Listed                     time.Time // zero: not since the start
+	// Doubt is the reason why cold blocks do not count as copies, or nil.
+	Doubt error
+	// Failure is the reason why uploads, rounds or the deletion of local files fail or wait, or nil.
+	Failure error
+	// Expires says that the bucket will delete objects, and OtherDisk that another disk uses the store.
+	Expires, OtherDisk bool
+
+	Round uint64 // the completed rounds, across restarts
+	// Revivals counts the events since the start that may have brought removed blocks back.
+	Revivals         int64
+	Reads, CacheHits int64 // of cold blocks, since the start
+}
+
+// ColdStatus returns the status of the cold packs, or false without a place. It sends no request.
+func (s *Store) ColdStatus() (ColdStatus, bool) {
+	c := s.cold
+	if c == nil {
+		return ColdStatus{}, false
+	}
+	t, h, rounds := c.sum(), c.currentHealth(), c.store.Rounds()
+	status := ColdStatus{Store: c.store.ID(), Place: fmt.Sprint(c.opts.Place), Packs: int(t.packs),
+		Bytes: t.bytes, Live: t.live, Waiting: s.waitingBytes(), Retired: t.retired,
+		AbsentPacks: int(t.absent), ArchivedPacks: h.archived, Listed: h.listed, Doubt: h.doubt,
+		Failure: cmp.Or(cmp.Or(h.failures[:]...), h.probeFailure), Expires: c.store.Expires(),
+		OtherDisk: rounds.OtherDisk, Round: rounds.Count, Revivals: c.revivals.Load(),
+		Reads: c.reads.Load(), CacheHits: c.cacheHits.Load()}
+	if status.Expires {
+		status.Failure = cmp.Or(status.Failure, errExpires)
+	}
+	return status, true
+}
+
+func (s *Store) waitingBytes() (bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.packs {
+		if s.awaitsUpload(p) {
+			bytes += p.end
+		}
+	}
+	return bytes
+}
