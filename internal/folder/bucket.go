@@ -112,7 +112,7 @@ func isArchived(class types.ObjectStorageClass) bool {
 	return class == types.ObjectStorageClassGlacier || class == types.ObjectStorageClassDeepArchive
 }
 
-// Stat implements [Folder].
+// Stat implements [Direct].
 func (b *Bucket) Stat(ctx context.Context, name string) (File, error) {
 	object, err := b.head(ctx, name)
 	if err != nil {

@@ -27,8 +27,6 @@ type Folder interface {
 	// [fs.ErrNotExist]. A directory also lists interrupted writes, whose names end with
 	// [PartialSuffix].
 	List(ctx context.Context, dir string) (map[string]File, error)
-	// Stat describes one file. If the file is missing, the error is [fs.ErrNotExist].
-	Stat(ctx context.Context, name string) (File, error)
 	// Open returns the content of a file. If the file is missing, the error is [fs.ErrNotExist].
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
 	// ReadAt fills p like [io.ReaderAt]. It returns [io.EOF] if the file ends before p is full.
@@ -41,6 +39,13 @@ type Folder interface {
 	Put(ctx context.Context, name string, data []byte) error
 	// Remove deletes a file. A missing file is no error.
 	Remove(ctx context.Context, name string) error
+}
+
+// Direct is a Folder that this process reaches by itself.
+type Direct interface {
+	Folder
+	// Stat describes one file. If the file is missing, the error is [fs.ErrNotExist].
+	Stat(ctx context.Context, name string) (File, error)
 }
 
 // File describes a file in a listing.
@@ -88,7 +93,7 @@ type Access struct {
 }
 
 // Open returns the folder at a path, or at s3://BUCKET/PREFIX. The folder need not exist.
-func Open(ctx context.Context, place string, o Options) (Folder, error) {
+func Open(ctx context.Context, place string, o Options) (Direct, error) {
 	if !IsBucket(place) {
 		return directory{path: place, data: o.Data}, nil
 	}

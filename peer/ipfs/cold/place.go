@@ -37,7 +37,7 @@ type Place struct {
 	reads, others chan struct{} // with an element for each running request
 
 	mu     sync.Mutex
-	folder folder.Folder // nil until it has been opened
+	folder folder.Direct // nil until it has been opened
 	counts Counts
 }
 
@@ -83,7 +83,7 @@ func (p *Place) Counts() Counts {
 }
 
 // open returns the folder. That may ask the machine for its credentials, so a failure is not final.
-func (p *Place) open(ctx context.Context) (folder.Folder, error) {
+func (p *Place) open(ctx context.Context) (folder.Direct, error) {
 	p.mu.Lock()
 	f := p.folder
 	p.mu.Unlock()
@@ -121,7 +121,7 @@ func timeoutFor(bytes int) time.Duration {
 
 // send runs a request within its limits, counts it, and explains its failure.
 func send[T any](ctx context.Context, p *Place, r request,
-	do func(context.Context, folder.Folder) (T, error)) (result T, err error) {
+	do func(context.Context, folder.Direct) (T, error)) (result T, err error) {
 	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()

@@ -22,7 +22,7 @@ type part struct {
 func (p *Place) read(ctx context.Context, name string, offset int64, length int) (part, error) {
 	r := request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
 		bytes: length, timeout: timeoutFor(length), slots: p.reads}
-	return send(ctx, p, r, func(ctx context.Context, f folder.Folder) (got part, err error) {
+	return send(ctx, p, r, func(ctx context.Context, f folder.Direct) (got part, err error) {
 		got.data = make([]byte, length)
 		n := 0
 		if bucket, ok := f.(*folder.Bucket); ok {
@@ -41,7 +41,7 @@ func (p *Place) read(ctx context.Context, name string, offset int64, length int)
 func (p *Place) readAll(ctx context.Context, name string, limit int64) ([]byte, error) {
 	r := request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
 		timeout: longTimeout, slots: p.others}
-	data, err := send(ctx, p, r, func(ctx context.Context, f folder.Folder) ([]byte, error) {
+	data, err := send(ctx, p, r, func(ctx context.Context, f folder.Direct) ([]byte, error) {
 		content, err := f.Open(ctx, name)
 		if err != nil {
 			return nil, err
@@ -62,7 +62,7 @@ func (p *Place) put(ctx context.Context, name string, data []byte) error {
 	if len(data) < 64<<10 {
 		r.timeout = shortTimeout
 	}
-	_, err := send(ctx, p, r, func(ctx context.Context, f folder.Folder) (struct{}, error) {
+	_, err := send(ctx, p, r, func(ctx context.Context, f folder.Direct) (struct{}, error) {
 		return struct{}{}, f.Put(ctx, name, data)
 	})
 	return err
@@ -71,7 +71,7 @@ func (p *Place) put(ctx context.Context, name string, data []byte) error {
 func (p *Place) stat(ctx context.Context, name string) (folder.File, error) {
 	r := request{verb: "look up", permission: "s3:GetObject, and s3:ListBucket", name: name,
 		count: &p.counts.Head, timeout: shortTimeout, slots: p.others}
-	return send(ctx, p, r, func(ctx context.Context, f folder.Folder) (folder.File, error) {
+	return send(ctx, p, r, func(ctx context.Context, f folder.Direct) (folder.File, error) {
 		return f.Stat(ctx, name)
 	})
 }
@@ -84,7 +84,7 @@ func (p *Place) list(ctx context.Context, dir string, few bool) (map[string]fold
 		r.timeout = shortTimeout
 	}
 	files, err := send(ctx, p, r,
-		func(ctx context.Context, f folder.Folder) (map[string]folder.File, error) {
+		func(ctx context.Context, f folder.Direct) (map[string]folder.File, error) {
 			return f.List(ctx, dir)
 		})
 	const perPage = 1000
@@ -97,7 +97,7 @@ func (p *Place) list(ctx context.Context, dir string, few bool) (map[string]fold
 func (p *Place) remove(ctx context.Context, name string) error {
 	r := request{verb: "delete", permission: "s3:DeleteObject", name: name, count: &p.counts.Delete,
 		timeout: shortTimeout, slots: p.others}
-	_, err := send(ctx, p, r, func(ctx context.Context, f folder.Folder) (struct{}, error) {
+	_, err := send(ctx, p, r, func(ctx context.Context, f folder.Direct) (struct{}, error) {
 		return struct{}{}, f.Remove(ctx, name)
 	})
 	return err

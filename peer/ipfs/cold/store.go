@@ -104,7 +104,7 @@ func (s *Store) Stat(ctx context.Context, name string) (folder.File, error) {
 func (s *Store) Download(ctx context.Context, name string, size int64) ([]byte, error) {
 	r := request{verb: "read", permission: "s3:GetObject", name: s.packPath(name),
 		count: &s.place.counts.Get, bytes: int(size), timeout: longTimeout, slots: s.place.others}
-	return send(ctx, s.place, r, func(ctx context.Context, f folder.Folder) ([]byte, error) {
+	return send(ctx, s.place, r, func(ctx context.Context, f folder.Direct) ([]byte, error) {
 		data := make([]byte, size)
 		_, err := f.ReadAt(ctx, r.name, data, 0)
 		return data, err
