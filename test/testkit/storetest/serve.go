@@ -181,6 +181,9 @@ func (s *Store) read(r request) reply {
 	return func(w http.ResponseWriter) {
 		maps.Copy(w.Header(), o.metadata)
 		w.Header().Set("ETag", o.etag)
+		if o.class != "STANDARD" {
+			w.Header().Set("X-Amz-Storage-Class", o.class)
+		}
 		w.Header().Set("Content-Type", "application/octet-stream")
 		if broken {
 			w = &halfWriter{ResponseWriter: w}
