@@ -15,14 +15,14 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	// three methods in that order, so that a block that advances meanwhile is not missed.
 	s.MeasurementAge = max(p.reconciler.SurplusAge(), p.maintainer.UnmeasuredAge())
 	garbage := p.maintainer.Garbage()
-	repo, err := p.connector.RepoStat(ctx)
+	repo, err := p.connector.Usage(ctx)
 	if err != nil {
 		// Without the repository's size, this peer reports that it has no free space.
 		return s
 	}
 	s.Size = max(1, repo.StorageMax)
 	s.Used = repo.RepoSize - min(repo.RepoSize, garbage)
-	s.FreeSpace = repo.StorageMax - min(s.Used, repo.StorageMax)
+	s.FreeSpace = repo.Room(garbage)
 	return s
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
@@ -43,7 +41,7 @@ func (p *Peer) SickVolumes() []api.SickVolume { return p.disks.Sick() }
 
 // diskUsage has the figures of a peer's reports that a hung disk can delay.
 type diskUsage struct {
-	repo   clusterapi.IPFSRepoStat
+	repo   ipfs.RepoUsage
 	blocks ipfs.Space
 	pins   api.PinVitals
 	volume disk.Space // of the data directory
@@ -55,7 +53,7 @@ func (p *Peer) openUsage(ctx context.Context) error {
 	p.usage = syncs.NewSampler(&measuring, disk.ReportTimeout, func() (u diskUsage) {
 		var repoErr, blocksErr error
 		u.pins = p.reconciler.Unfinished()
-		u.repo, repoErr = p.connector.RepoStat(ctx)
+		u.repo, repoErr = p.connector.Usage(ctx)
 		u.blocks, blocksErr = p.maintainer.Space()
 		u.err = errors.Join(repoErr, blocksErr)
 		if volume, _ := disk.Measure(p.opts.Dir); !volume.Unsized {

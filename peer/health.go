@@ -57,7 +57,7 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 	}
 	repo, space := usage.repo, usage.blocks
 	v.Disk = api.DiskVitals{
-		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
+		Used: repo.RepoSize, Free: repo.Free,
 		Garbage: min(repo.RepoSize, p.maintainer.Garbage()),
 		Cached:  uint64(space.Cached), Repaired: uint64(space.Repaired),
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),

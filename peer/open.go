@@ -145,7 +145,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		Dir: p.dir.IPFS(), Public: p.opts.Public, BuildConfig: p.localSettings.BuildConfig,
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
-		OnPutError: p.opts.NoteFailure, Disks: &p.disks, Traffic: p.opts.Traffic,
+		OnPutError: p.opts.NoteFailure, Disks: &p.disks, Traffic: p.opts.Traffic, Cold: p.opts.Cold,
 	})
 	if err != nil {
 		return err

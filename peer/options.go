@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -60,6 +61,12 @@ type Options struct {
 
 	// EndPausedUploads is called when the peer needs space; see ipfs.MaintenanceHooks. It may be nil.
 	EndPausedUploads func(context.Context) bool
+
+	// Cold names the place of the cold packs. If it is nil, all packs stay on the disk.
+	Cold *packs.ColdOptions
+	// CheckCold returns an error while nothing may be written to that place. It is first called
+	// during Serve, and may be nil.
+	CheckCold func(context.Context) error
 
 	// State receives this peer's state, see Peer.FollowState. It may be nil.
 	State *peerstate.Tracker

@@ -188,7 +188,8 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 
 // warnOfVariables warns about environment variables that are probably misspelled settings.
 func (e environment) warnOfVariables() {
-	for _, warning := range config.UnknownVariables(e.environ, cli.EnvNames()...) {
+	others := append(cli.EnvNames(), envColdRound, envColdPackSize)
+	for _, warning := range config.UnknownVariables(e.environ, others...) {
 		e.warn(warning)
 	}
 }

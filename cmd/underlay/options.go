@@ -64,6 +64,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		KeepCluster:    d.keepCluster,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Traffic:        d.traffic,
+		CheckCold:      d.coldKeyCheck(),
 		CheckIPFS:      d.checkKuboSettings,
 		OnIPFSChange:   d.warnOfKuboSettings,
 		CloseTimeout:   c.ShutdownTimeout / 2,
@@ -73,6 +74,9 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Observe:        d.meter.Consensus,
 		NoteFailure:    rpc.NoteFailure,
 		Fatal:          d.fatal,
+	}
+	if o.Cold, err = d.coldOptions(); err != nil {
+		return err
 	}
 	cloud, err := openCloud(ctx, c)
 	if err != nil {
@@ -148,11 +152,15 @@ func addSources(c config.Cluster, cloud *aws.Cloud, o *peer.Options) (err error)
 func tuning(c config.Config) peer.Tuning {
 	most, _ := config.ParseSpace(c.Storage.Max) // validated when loaded
 	cache, _ := config.ParseSpace(c.Storage.Cache)
+	var cold config.Space
+	if c.Storage.Cold != "" {
+		cold, _ = config.ParseSpace(c.Storage.ColdMax)
+	}
 	return peer.Tuning{
 		AckReplicas: c.Cluster.AckReplicas, AckTimeout: c.Cluster.AckTimeout,
 		DrainDelay: c.DrainDelay,
 		RepinAfter: c.Cluster.RepinAfter, VerifyEvery: c.Storage.VerifyEvery,
-		Space: blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes},
+		Space: blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes, Cold: cold.Bytes},
 	}
 }
 

@@ -34,26 +34,51 @@ func (c *Connector) SwarmPeers(context.Context) ([]peer.ID, error) {
 	return c.node.PeerHost.Network().Peers(), nil
 }
 
-// RepoStat returns the size of the repository without cached blocks, and the maximum that it can
-// grow to. That is kubo's StorageMax or the space that the limits and the file system allow,
-// whichever is less. The difference decides how many pins this peer gets.
-func (c *Connector) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, error) {
+// RepoUsage describes the space of a repository, in bytes.
+type RepoUsage struct {
+	// RepoSize is without cached blocks. StorageMax is kubo's setting, or the space that the limits
+	// and the file system allow, whichever is less. An outage of the cold place does not lower it.
+	clusterapi.IPFSRepoStat
+	// Free is the space that new blocks may take now.
+	Free uint64
+}
+
+// Room returns the space that pins may take, if so many bytes of RepoSize are garbage. That frees
+// no space while only the disk takes new blocks.
+func (u RepoUsage) Room(garbage uint64) uint64 {
+	if u.RepoSize+u.Free < u.StorageMax {
+		return u.Free
+	}
+	return u.StorageMax - min(u.RepoSize-min(u.RepoSize, garbage), u.StorageMax)
+}
+
+// Usage measures the repository. Its free space decides how many pins this peer gets.
+func (c *Connector) Usage(ctx context.Context) (u RepoUsage, err error) {
 	size, err := corerepo.RepoSize(ctx, c.node)
 	if err != nil {
-		return clusterapi.IPFSRepoStat{}, fmt.Errorf("measure IPFS repository and its limit "+
-			"Datastore.StorageMax: %w", err)
+		return u, fmt.Errorf("measure IPFS repository and its limit Datastore.StorageMax: %w", err)
 	}
 	volume, err := disk.Measure(c.dir)
 	if err != nil {
-		return clusterapi.IPFSRepoStat{}, err
+		return u, err
 	}
 	free, cached, err := c.pins.store.freeSpace(volume)
 	if err != nil {
-		return clusterapi.IPFSRepoStat{}, err
+		return u, err
 	}
-	used := size.RepoSize - min(size.RepoSize, uint64(cached))
-	return clusterapi.IPFSRepoStat{RepoSize: used,
-		StorageMax: min(size.StorageMax, used+uint64(free))}, nil
+	u.RepoSize = size.RepoSize - min(size.RepoSize, uint64(cached))
+	u.StorageMax = min(size.StorageMax, u.RepoSize+uint64(free))
+	if capacity, ok := c.pins.store.Capacity(); ok {
+		u.StorageMax = min(size.StorageMax, uint64(capacity))
+	}
+	u.Free = min(uint64(free), u.StorageMax-min(u.RepoSize, u.StorageMax))
+	return u, nil
+}
+
+// RepoStat returns the sizes of Usage.
+func (c *Connector) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, error) {
+	u, err := c.Usage(ctx)
+	return u.IPFSRepoStat, err
 }
 
 // Resolve returns the CID at a client's IPFS or IPNS path. A bare CID is a path too.

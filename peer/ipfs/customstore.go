@@ -40,6 +40,7 @@ func (*customStore) allowsRemoval(r gcRound) bool             { return r.settled
 func (*customStore) atRisk(multihash.Multihash, gcRound) bool { return true }
 
 func (*customStore) freeSpace(v disk.Space) (int64, int64, error) { return v.Free, 0, nil }
+func (*customStore) Capacity() (int64, bool)                      { return 0, false }
 func (*customStore) adopted() *blocks.AdoptedRepos                { return nil }
 func (*customStore) newMaintainer(c collector, _ *slog.Logger) Maintainer {
 	return &customMaintainer{collector: c}

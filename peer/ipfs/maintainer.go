@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // Maintainer maintains the blocks of a node. Each blockStore has its own implementation, and
@@ -83,7 +84,7 @@ func (m *packMaintainer) Space() (Space, error) {
 	free, err := m.store.FreeSpace()
 	return Space{
 		Cached: stats.Cached, Free: free, Missing: stats.Missing, Damaged: stats.Damaged,
-		Repaired: stats.Repaired, FullIn: m.growth.fullIn(time.Now(), stats.Kept, free),
+		Repaired: stats.Repaired, FullIn: m.growth.fullIn(time.Now(), stats.Held(), free),
 		Verified: m.store.Verified(),
 	}, err
 }
@@ -125,6 +126,8 @@ type MaintenanceHooks struct {
 	Shared func(context.Context) bool
 	// VerifyEvery returns the period in which all blocks are verified once.
 	VerifyEvery func() time.Duration
+	// Cold is used only by a store with a place for cold packs.
+	Cold packs.ColdHooks
 }
 
 // Serve maintains the blocks until ctx ends.
@@ -164,6 +167,7 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	for _, t := range tasks {
 		running.Go(func() { m.every(ctx, t) })
 	}
+	running.Go(func() { m.serveCold(ctx, u.Cold) })
 	if m.awaitComparison(ctx) {
 		compared <- struct{}{}
 	}

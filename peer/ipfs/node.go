@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer/ipfs/bitswapserver"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // Options configure the embedded node.
@@ -29,6 +30,8 @@ type Options struct {
 	Space        blocks.Limits // for the blocks
 	Logger       *slog.Logger  // may be nil
 	Disks        *disk.Watch   // gets a volume for the local pins and one for the packs; may be nil
+	// Cold names the place of the cold packs. May be nil.
+	Cold *packs.ColdOptions
 	// Traffic paces and counts the Bitswap replies to other nodes than the members'. May be nil.
 	Traffic *traffic.Meter
 	// OnPutError receives the error from a failed block write, with the request's context, because

@@ -41,8 +41,12 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	conf.Datastore.StorageMax, err = volumeSize(dir)
-	if err != nil {
+	if hasColdSpec(dir) {
+		conf.Datastore.Spec = coldDatastoreSpec()
+	}
+	if o.Cold != nil {
+		conf.Datastore.StorageMax = "" // only the store's limit applies, which may change at any time
+	} else if conf.Datastore.StorageMax, err = volumeSize(dir); err != nil {
 		return nil, err
 	}
 	tree, err := o.BuildConfig(conf)
@@ -102,7 +106,7 @@ func openStores(o Options, packed bool) (repo.Repo, error) {
 		return newNodeRepo(r, pins, volume), nil
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
-		PinFiles: pinFiles, OnPutError: o.OnPutError,
+		PinFiles: pinFiles, OnPutError: o.OnPutError, Cold: o.Cold,
 		Volume: disks.Add(api.VolumePacks, filepath.Join(dir, blocks.Dir), disk.Patience)})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())

@@ -35,25 +35,35 @@ const pebbleStoreType = "underlay-pebble"
 // datastoreSpec selects the stores: packs for blocks, which are synced before a pin is
 // acknowledged, and Pebble for everything else.
 func datastoreSpec() map[string]any {
-	return map[string]any{
-		"type": "mount",
-		"mounts": []any{
-			map[string]any{"mountpoint": "/blocks", "type": blockStoreType},
-			map[string]any{"mountpoint": "/", "type": pebbleStoreType},
-		},
-	}
+	return specWith(map[string]any{"mountpoint": "/blocks", "type": blockStoreType})
+}
+
+// coldDatastoreSpec is the datastoreSpec of a repository that may have cold packs.
+func coldDatastoreSpec() map[string]any {
+	return specWith(map[string]any{"mountpoint": "/blocks", "type": blockStoreType, "cold": true})
+}
+
+func specWith(blockMount map[string]any) map[string]any {
+	return map[string]any{"type": "mount",
+		"mounts": []any{blockMount, map[string]any{"mountpoint": "/", "type": pebbleStoreType}}}
 }
 
 // packsSpec is a placeholder used when kubo opens a repository. nodeRepo opens the real store,
 // because kubo's configuration has no place for its options.
-type packsSpec struct{}
+type packsSpec struct{ cold bool }
 
-func blockStoreConfig(map[string]any) (fsrepo.DatastoreConfig, error) { return packsSpec{}, nil }
+func blockStoreConfig(spec map[string]any) (fsrepo.DatastoreConfig, error) {
+	return packsSpec{cold: spec["cold"] == true}, nil
+}
 
 // DiskSpec implements fsrepo.DatastoreConfig. Release 0.1 refuses a repository with an unknown
-// specification.
-func (packsSpec) DiskSpec() fsrepo.DiskSpec {
-	return map[string]any{"type": blockStoreType, "path": blocks.Dir}
+// specification, and so does release 0.7, whose error quotes it.
+func (s packsSpec) DiskSpec() fsrepo.DiskSpec {
+	spec := map[string]any{"type": blockStoreType, "path": blocks.Dir}
+	if s.cold {
+		spec["cold"] = "needs underlay 0.8 or later"
+	}
+	return spec
 }
 
 // Create implements fsrepo.DatastoreConfig.
@@ -131,7 +141,29 @@ const (
 	firstSpec = `{"mounts":[{"mountpoint":"/blocks","path":"blocks",` +
 		`"shardFunc":"/repo/flatfs/shard/v1/next-to-last/2","type":"flatfs"},` +
 		`{"mountpoint":"/","path":"datastore","type":"pebbleds"}],"type":"mount"}`
+	// coldSpec is the stored form of coldDatastoreSpec.
+	coldSpec = `{"mounts":[{"cold":"needs underlay 0.8 or later","mountpoint":"/blocks",` +
+		`"path":"packs","type":"underlay-packs"},` +
+		`{"mountpoint":"/","path":"datastore","type":"pebbleds"}],"type":"mount"}`
 )
+
+// hasColdSpec reports whether writeColdSpec has changed a repository.
+func hasColdSpec(dir string) bool {
+	stored, _ := os.ReadFile(filepath.Join(dir, specFile)) // upgradeSpec reports the error
+	return strings.TrimSpace(string(stored)) == coldSpec || isDamagedCopy(stored, []byte(coldSpec))
+}
+
+// writeColdSpec durably changes the specification of an open repository. Each start derives kubo's
+// configuration from that file, so no second file must change with it.
+func writeColdSpec(dir string) error {
+	if hasColdSpec(dir) {
+		return nil
+	}
+	if err := disk.WritePrivate(filepath.Join(dir, specFile), []byte(coldSpec)); err != nil {
+		return fmt.Errorf("mark IPFS repository %s as one with cold packs: %w", dir, err)
+	}
+	return nil
+}
 
 // upgradeSpec changes the specification of a repository of release 0.1 to packs. It returns false
 // for a node that uses another block store.

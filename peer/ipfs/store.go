@@ -21,6 +21,8 @@ type blockStore interface {
 	generations
 	// freeSpace returns the bytes that pins may still take on a volume, and those of cached blocks.
 	freeSpace(volume disk.Space) (free, cached int64, err error)
+	// Capacity returns the limit of a store that is larger than its disk.
+	Capacity() (bytes int64, ok bool)
 	adopted() *blocks.AdoptedRepos
 	newMaintainer(collector, *slog.Logger) Maintainer
 	Close() error

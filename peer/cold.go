@@ -1,0 +1,37 @@
+package peer
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+
+	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+var errColdNeedsUpgrade = errors.New("nothing is uploaded before the upgrade is finished; run " +
+	"\"underlay upgrade finish\"")
+
+func (p *Peer) coldHooks() packs.ColdHooks {
+	return packs.ColdHooks{MayUpload: p.mayUploadCold,
+		Owner: func(context.Context) (cluster, peer string) { return p.ColdCluster(), p.opts.Name }}
+}
+
+// mayUploadCold refuses uploads while a rollback is possible, and to an unsuitable place.
+func (p *Peer) mayUploadCold(ctx context.Context) error {
+	if !capability.Finished(ctx, p.consensus, capability.SavedStops) {
+		return errColdNeedsUpgrade
+	}
+	if p.opts.CheckCold == nil {
+		return nil
+	}
+	return p.opts.CheckCold(ctx)
+}
+
+// ColdCluster returns the name under which this cluster's stores are marked in a place. It survives
+// a change of the secret, and does not reveal it.
+func (p *Peer) ColdCluster() string {
+	sum := sha256.Sum256(append([]byte("underlay cold stores of "), p.secrets.First()...))
+	return hex.EncodeToString(sum[:8])
+}
