@@ -27,9 +27,19 @@ type ColdVitals struct {
 	Expires       bool `json:"expires,omitempty"`        // a rule of the bucket will delete objects
 	OtherDisk     bool `json:"other_disk,omitempty"`     // a copy of the peer's disk uses its store
 
-	// Unused lists the stores of this cluster in the place that no member uses. Only the leader
-	// looks for them.
+	// Unused lists the stores of this cluster in the place that no member uses, as of the
+	// last search by any member.
 	Unused []string `json:"unused,omitempty"`
+}
+
+// Space returns Disk with all the space that the peer's settings allow. That is more than Disk has
+// while the peer cannot upload cold packs.
+func (v Vitals) Space() DiskVitals {
+	d := v.Disk
+	if v.Cold != nil && d.Used+d.Free < v.Cold.Max {
+		d.Free, d.FullIn = v.Cold.Max-d.Used, 0
+	}
+	return d
 }
 
 // ColdStores is the response to GET /cold.

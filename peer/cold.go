@@ -6,7 +6,9 @@ import (
 	"encoding/hex"
 	"errors"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -34,4 +36,22 @@ func (p *Peer) mayUploadCold(ctx context.Context) error {
 func (p *Peer) ColdCluster() string {
 	sum := sha256.Sum256(append([]byte("underlay cold stores of "), p.secrets.First()...))
 	return hex.EncodeToString(sum[:8])
+}
+
+// coldVitals returns nil for a peer without cold packs.
+func coldVitals(c *ipfs.ColdSpace) *api.ColdVitals {
+	if c == nil {
+		return nil
+	}
+	v := &api.ColdVitals{Store: c.Store, Place: c.Place, Max: uint64(c.Max), Bytes: uint64(c.Bytes),
+		Waiting: uint64(c.Waiting), Retired: uint64(c.Retired), DiskUsed: uint64(c.DiskUsed),
+		DiskMax: uint64(c.DiskMax), Listed: c.Listed, AbsentPacks: c.AbsentPacks,
+		ArchivedPacks: c.ArchivedPacks, Expires: c.Expires, OtherDisk: c.OtherDisk}
+	if c.Doubt != nil {
+		v.Doubt = c.Doubt.Error()
+	}
+	if c.Failure != nil {
+		v.Failure = c.Failure.Error()
+	}
+	return v
 }

@@ -63,6 +63,7 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
 		Verified: space.Verified,
 	}
+	v.Cold = coldVitals(space.Cold)
 	return v, nil
 }
 
@@ -235,6 +236,9 @@ func (p *Peer) Stats() Stats {
 	}
 	usage := p.usage.Get()
 	s.Disk, s.Space = usage.volume, usage.blocks
+	if c := s.Space.Cold; c != nil { // an outage of the place has alerts of its own
+		s.Space.Free = max(0, c.Max-int64(usage.repo.RepoSize))
+	}
 	// The size of the cached blocks is never negative, so the conversion is safe.
 	s.Blocks, s.MaxBlocks = usage.repo.RepoSize+uint64(s.Space.Cached), usage.repo.StorageMax
 	return s
@@ -246,10 +250,11 @@ func (p *Peer) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, error) {
 }
 
 // Verify checks all blocks of this peer, and reports its progress. If repair is set, it then waits
-// until the damaged blocks have been fetched from other peers, or until the fetching stalls.
-func (p *Peer) Verify(ctx context.Context, repair bool, report func(api.BlockCheck)) error {
+// until the damaged blocks have been fetched from other peers, or until the fetching stalls. If
+// cold is set, it also reads the cold packs from their place.
+func (p *Peer) Verify(ctx context.Context, repair, cold bool, report func(api.BlockCheck)) error {
 	id := p.ID().String()
-	return p.maintainer.Verify(ctx, repair, func(v ipfs.Verification) {
+	return p.maintainer.Verify(ctx, repair, cold, func(v ipfs.Verification) {
 		report(api.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged,
 			Repaired: v.Repaired})
 	})

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ipfs/boxo/blockservice"
@@ -22,6 +23,7 @@ import (
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/coldstores"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
@@ -43,6 +45,7 @@ type apis struct {
 	uploads  *upload.Budget
 	expiry   *expiryWatcher
 	overview *overview.Collector
+	cold     *coldstores.Stores
 	links    *link.Survey[api.Links]
 }
 
@@ -76,6 +79,7 @@ func (d *daemon) openCoreAPIs(ending context.Context) (err error) {
 		return err
 	}
 	d.overview = overview.New(overviewSource{p, d}, p, p.API(), d.log(logging.API))
+	d.openColdStores()
 	d.links = link.NewSurvey(p, "/node/links", time.Second, p.Links)
 	return nil
 }
@@ -121,6 +125,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
 		Traffic: link.NewMethod(p, "/node/traffic", link.CallTimeout, d.trafficReport),
+		Cold:    d.cold,
 		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, LeaderSelector: p.Lead(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
@@ -168,6 +173,9 @@ func (s overviewSource) Vitals(ctx context.Context) (api.Vitals, error) {
 	v.Volunteer = s.d.conf.IsVolunteer()
 	v.Purges = s.d.purgeHealth()
 	v.Traffic = s.d.trafficVitals()
+	if v.Cold != nil {
+		v.Cold.Endpoint = strings.TrimSuffix(s.d.conf.Storage.S3Endpoint.Bare(), "/")
+	}
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
 	v.Expiring = s.d.expiry.expiringSoon()
 	v.Uncertified = s.d.expiry.uncertified()

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/coldstores"
 	"github.com/underlay/underlay/peer/ipfs/cold"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -72,5 +73,19 @@ func (d *daemon) coldKeyCheck() func(context.Context) error {
 		}
 		passed.Store(true)
 		return nil
+	}
+}
+
+// openColdStores adds the stores in the members' places to the overview and to the metrics.
+func (d *daemon) openColdStores() {
+	o := coldstores.Options{Members: d.peer, Cluster: d.peer.ColdCluster,
+		Overview: d.overview.Overview, Latest: d.overview.Latest}
+	if own := d.peer.Options().Cold; own != nil {
+		o.Place = own.Place
+	}
+	d.cold = coldstores.New(o)
+	d.overview.Add(d.cold.Section())
+	if o.Place != nil {
+		d.meter.WatchCold(o.Place, d.cold.Unused)
 	}
 }

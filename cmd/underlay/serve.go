@@ -186,7 +186,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 // leaderTasks lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
 func (d *daemon) leaderTasks() []leadertask.Task {
-	own := append(d.purger.LeaderTasks(), d.overview.RefreshTask())
+	own := append(d.purger.LeaderTasks(), d.overview.RefreshTask(), d.cold.Task())
 	return slices.Concat(d.peer.LeaderTasks(), own, d.features.leaderTasks())
 }
 

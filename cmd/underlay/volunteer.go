@@ -185,11 +185,15 @@ func (d *daemon) applyMirrorSettings(ctx context.Context, last *volunteerState) 
 	return nil
 }
 
-// followStorageMax updates a state and its limit if storage.max has changed. own are the bytes of
-// the mirror's pieces.
+// followStorageMax updates a state and its limit if storage.max has changed, or storage.cold_max
+// where that applies. own are the bytes of the mirror's pieces.
 func (d *daemon) followStorageMax(ctx context.Context, conf config.Config, own uint64,
 	s *volunteerState) error {
-	if conf.Storage.Max == s.StorageMax {
+	setting, most := conf.Storage.Max, tuning(conf).Space.Max
+	if conf.Storage.Cold != "" {
+		setting, most = conf.Storage.ColdMax, tuning(conf).Space.Cold
+	}
+	if setting == s.StorageMax {
 		return nil
 	}
 	vitals, err := d.peer.Vitals(ctx)
@@ -200,16 +204,16 @@ func (d *daemon) followStorageMax(ctx context.Context, conf config.Config, own u
 	if err != nil {
 		return err
 	}
-	space := vitals.Disk
+	space := vitals.Space()
 	capacity := space.Used + space.Free
-	if most := uint64(tuning(conf).Space.Max); most > 0 { // the peer may hold more than that
-		capacity = min(capacity, most)
+	if most > 0 { // the peer may hold more than that
+		capacity = min(capacity, uint64(most))
 	}
 	// One member's capacity says nothing about the room of a larger cluster.
 	if len(members) == 1 && s.StorageMax != "" && capacity != s.Capacity {
 		s.Limit = s.resizedLimit(capacity, own, space)
 	}
-	s.StorageMax, s.Capacity = conf.Storage.Max, capacity
+	s.StorageMax, s.Capacity = setting, capacity
 	return nil
 }
 

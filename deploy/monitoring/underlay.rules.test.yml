@@ -585,6 +585,103 @@ tests:
             exp_annotations:
               summary: "one has 30% of its allowance of traffic left, and refuses requests without a key at 20%."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-allowance-of-traffic-is-low
+  - name: UnderlayColdInDoubt
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_in_doubt{cluster="prod", instance="one"}', values: '1x6'}
+      - {series: 'underlay_cold_in_doubt{cluster="prod", instance="two"}', values: '0x6'}
+    alert_rule_test:
+      - alertname: UnderlayColdInDoubt
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "one cannot read its cold packs, so its cold copies do not count."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-cold-place-fails
+  - name: UnderlayColdFailing
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_failing{cluster="prod", instance="one"}', values: '1x16'}
+      - {series: 'underlay_cold_failing{cluster="prod", instance="two"}', values: '1x16'}
+      - {series: 'underlay_cold_in_doubt{cluster="prod", instance="one"}', values: '0x16'}
+      - {series: 'underlay_cold_in_doubt{cluster="prod", instance="two"}', values: '1x16'}
+    alert_rule_test:
+      - alertname: UnderlayColdFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "one cannot upload or delete cold packs."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-cold-place-fails
+  - name: UnderlayColdUploadsLag
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_waiting_bytes{cluster="prod", instance="one"}', values: '60x31'}
+      - {series: 'underlay_cold_waiting_bytes{cluster="prod", instance="two"}', values: '40x31'}
+      - {series: 'underlay_cold_disk_limit_bytes{cluster="prod", instance="one"}', values: '100x31'}
+      - {series: 'underlay_cold_disk_limit_bytes{cluster="prod", instance="two"}', values: '100x31'}
+    alert_rule_test:
+      - alertname: UnderlayColdUploadsLag
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "Packs that wait for their upload take more than half of the disk of one."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#cold-uploads-lag
+  - name: UnderlayColdPacksMissing
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_absent_packs{cluster="prod", instance="one"}', values: '3x2'}
+      - {series: 'underlay_cold_absent_packs{cluster="prod", instance="two"}', values: '0x2'}
+    alert_rule_test:
+      - alertname: UnderlayColdPacksMissing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "Cold packs of one are missing in their place."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#cold-packs-are-missing
+  - name: UnderlayColdBucketRule
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_expiring{cluster="prod", instance="one"}', values: '1x2'}
+      - {series: 'underlay_cold_expiring{cluster="prod", instance="two"}', values: '0x2'}
+      - {series: 'underlay_cold_archived_packs{cluster="prod", instance="one"}', values: '0x2'}
+      - {series: 'underlay_cold_archived_packs{cluster="prod", instance="two"}', values: '0x2'}
+    alert_rule_test:
+      - alertname: UnderlayColdBucketRule
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "A rule of the bucket deletes or archives the cold packs of one."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-rule-of-the-bucket-removes-packs
+  - name: UnderlayColdStoreShared
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_other_disk{cluster="prod", instance="one"}', values: '1x6'}
+      - {series: 'underlay_cold_other_disk{cluster="prod", instance="two"}', values: '0x6'}
+    alert_rule_test:
+      - alertname: UnderlayColdStoreShared
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "Another disk has used the cold store of one, so nothing is deleted from it."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#another-disk-uses-a-cold-store
+  - name: UnderlayColdStoreUnused
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_unused_stores{cluster="prod", instance="one"}', values: '1x31'}
+      - {series: 'underlay_cold_unused_stores{cluster="prod", instance="two"}', values: '0x31'}
+    alert_rule_test:
+      - alertname: UnderlayColdStoreUnused
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Cluster prod has cold stores that no member uses."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-cold-store-has-no-member
   - name: UnderlayPurgesWait
     interval: 1m
     input_series:

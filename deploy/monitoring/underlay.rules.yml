@@ -330,6 +330,64 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its allowance of traffic left, and refuses requests without a key at 20%."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-allowance-of-traffic-is-low
+  - name: underlay-cold
+    rules:
+      - alert: UnderlayColdInDoubt
+        expr: |
+          underlay_cold_in_doubt > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read its cold packs, so its cold copies do not count."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-cold-place-fails
+      - alert: UnderlayColdFailing
+        expr: |
+          underlay_cold_failing > 0 unless underlay_cold_in_doubt > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload or delete cold packs."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-cold-place-fails
+      - alert: UnderlayColdUploadsLag
+        expr: |
+          underlay_cold_waiting_bytes / underlay_cold_disk_limit_bytes > 0.5
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Packs that wait for their upload take more than half of the disk of {{ $labels.instance }}."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#cold-uploads-lag
+      - alert: UnderlayColdPacksMissing
+        expr: |
+          underlay_cold_absent_packs > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Cold packs of {{ $labels.instance }} are missing in their place."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#cold-packs-are-missing
+      - alert: UnderlayColdBucketRule
+        expr: |
+          underlay_cold_expiring + underlay_cold_archived_packs > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A rule of the bucket deletes or archives the cold packs of {{ $labels.instance }}."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-rule-of-the-bucket-removes-packs
+      - alert: UnderlayColdStoreShared
+        expr: |
+          underlay_cold_other_disk > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another disk has used the cold store of {{ $labels.instance }}, so nothing is deleted from it."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#another-disk-uses-a-cold-store
+      - alert: UnderlayColdStoreUnused
+        expr: |
+          max by (cluster) (underlay_cold_unused_stores) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has cold stores that no member uses."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-cold-store-has-no-member
   - name: underlay-s3
     rules:
       - alert: UnderlayPurgesWait

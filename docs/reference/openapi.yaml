@@ -1045,12 +1045,43 @@ paths:
         peer, and look for damage.
       parameters:
         - { name: repair, in: query, schema: { type: boolean }, description: Wait until the damaged blocks have come from other peers. }
+        - { name: cold, in: query, schema: { type: boolean }, description: Also read all cold packs from their place. }
       responses:
         "200":
           description: The progress of the check. The last line is the result.
           content:
             application/json: { schema: { $ref: "#/components/schemas/Check" } }
         "400": { $ref: "#/components/responses/Error" }
+  /cold:
+    get:
+      operationId: coldStores
+      summary: List the stores in the places of all members' cold packs. That may take minutes.
+      responses:
+        "200":
+          description: The stores, by place and ID.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [stores]
+                additionalProperties: false
+                properties:
+                  stores: { type: array, items: { $ref: "#/components/schemas/ColdStore" } }
+                  errors: { type: array, items: { type: string }, description: The members and places whose stores are unknown. }
+        "500": { $ref: "#/components/responses/Error" }
+  /cold/{store}:
+    delete:
+      operationId: removeColdStore
+      summary: Delete a store that no member uses. All members must answer, and every pin must have a copy.
+      parameters:
+        - { name: store, in: path, required: true, schema: { type: string }, description: The store's ID. }
+        - { name: force, in: query, schema: { type: boolean }, description: "Delete it even if it was used in the last eight days, or does not name its cluster." }
+      responses:
+        "204": { description: The store is deleted. }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /health/consensus:
     get:
       operationId: consensus
@@ -2203,7 +2234,19 @@ components:
         archived_packs: { type: integer, description: Packs in an archive class of storage. }
         expires: { type: boolean, description: A rule of the bucket will delete objects. }
         other_disk: { type: boolean, description: A copy of the peer's disk uses its store. }
-        unused: { type: array, items: { type: string }, description: This cluster's stores without a member. Only the leader reports them. }
+        unused: { type: array, items: { type: string }, description: This cluster's stores without a member. From the last search by any member. }
+    ColdStore:
+      type: object
+      required: [id, place, state, packs, bytes]
+      additionalProperties: false
+      properties:
+        id: { type: string }
+        place: { type: string }
+        state: { type: string, enum: [in_use, unused, other_cluster, unknown], description: "`unknown`: it does not name its cluster, or a member that is down may use it." }
+        peer: { type: string, description: "The members that use the store, or else the peer that wrote it." }
+        packs: { type: integer }
+        bytes: { type: integer }
+        active: { type: string, format: date-time, description: "The last use by a running peer, within an hour." }
     TrafficLimits:
       type: object
       description: A peer's limits on traffic, in bytes. Absent if it has none; it then counts nothing.

@@ -48,6 +48,8 @@ func functions(a assets) template.FuncMap {
 		"snapshot":    human.Snapshot,
 		"public":      human.PublicReachability,
 		"allowances":  human.Allowances,
+		"cold":        human.Cold,
+		"oneBucket":   human.OneBucket,
 		"move":        human.Move,
 		"state":       stateOf,
 		"replication": replication,

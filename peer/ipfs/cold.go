@@ -17,3 +17,22 @@ func (m *packMaintainer) serveCold(ctx context.Context, hooks packs.ColdHooks) {
 			return writeColdSpec(m.node.Repo.Path())
 		}})
 }
+
+// ColdSpace describes the cold packs of a node, and the disk in front of them.
+type ColdSpace struct {
+	packs.ColdStatus
+	Max int64 // storage.cold_max
+	// DiskUsed is the size of the blocks on the disk, without the cache. It may grow to DiskMax.
+	DiskUsed, DiskMax int64
+}
+
+// coldSpace returns nil for a store without a place.
+func (m *packMaintainer) coldSpace() (_ *ColdSpace, err error) {
+	status, ok := m.store.ColdStatus()
+	if !ok {
+		return nil, nil
+	}
+	c := &ColdSpace{ColdStatus: status, Max: m.store.Limits().Cold}
+	c.DiskUsed, c.DiskMax, err = m.store.DiskSpace()
+	return c, err
+}

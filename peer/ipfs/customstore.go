@@ -77,7 +77,7 @@ func (m *customMaintainer) Collect(ctx context.Context, removed RemovedFunc) err
 	})
 }
 
-func (*customMaintainer) Verify(context.Context, bool, func(Verification)) error {
+func (*customMaintainer) Verify(context.Context, bool, bool, func(Verification)) error {
 	return errors.New("the blocks are in a store of kubo's, which cannot be checked: " +
 		"ipfs.Datastore.Spec is set")
 }

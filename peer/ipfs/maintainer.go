@@ -1,6 +1,7 @@
 package ipfs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,7 @@ type Maintainer interface {
 	Garbage() uint64
 	UnmeasuredAge() time.Duration
 
-	Verify(ctx context.Context, repair bool, progress func(Verification)) error
+	Verify(ctx context.Context, repair, cold bool, progress func(Verification)) error
 	CheckPins(ctx context.Context, dropUnwanted func(context.Context) error) error
 	FindLost()
 	Reachable() error
@@ -76,17 +77,19 @@ type Space struct {
 	FullIn time.Duration
 	// Verified is when the last check of all blocks ended; zero: unknown.
 	Verified time.Time
+	Cold     *ColdSpace // nil without a place for cold packs
 }
 
 // Space measures the store.
 func (m *packMaintainer) Space() (Space, error) {
 	stats := m.store.Stats()
 	free, err := m.store.FreeSpace()
+	cold, coldErr := m.coldSpace()
 	return Space{
 		Cached: stats.Cached, Free: free, Missing: stats.Missing, Damaged: stats.Damaged,
 		Repaired: stats.Repaired, FullIn: m.growth.fullIn(time.Now(), stats.Held(), free),
-		Verified: m.store.Verified(),
-	}, err
+		Verified: m.store.Verified(), Cold: cold,
+	}, cmp.Or(err, coldErr)
 }
 
 // FindLost looks for lost packs and repositories. A failure counts as a loss, and Serve logs it.

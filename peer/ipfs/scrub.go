@@ -43,9 +43,9 @@ type Verification struct {
 	Repaired int64 // blocks repaired during the check
 }
 
-// Verify reads all blocks from the disk. With repair it then waits until the damaged ones are
-// fetched from other nodes, or no more arrive.
-func (m *packMaintainer) Verify(ctx context.Context, repair bool,
+// Verify reads all blocks from the disk, and with cold those in the place too. With repair it then
+// waits until the damaged ones are fetched from other nodes, or no more arrive.
+func (m *packMaintainer) Verify(ctx context.Context, repair, cold bool,
 	progress func(Verification)) error {
 	var last packs.Progress
 	before := m.store.Stats().Repaired
@@ -56,6 +56,12 @@ func (m *packMaintainer) Verify(ctx context.Context, repair bool,
 	}
 	asFastAsPossible := func(ctx context.Context, _ int) error { return ctx.Err() }
 	err := m.store.Verify(ctx, asFastAsPossible, func(p packs.Progress) { last = p; report() })
+	if local := last; err == nil && cold && m.store.HasCold() {
+		err = m.store.VerifyCold(ctx, func(p packs.Progress) {
+			last = packs.Progress{Checked: local.Checked + p.Checked, Total: local.Total + p.Total}
+			report()
+		})
+	}
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (d draft) room() *api.Room {
 	for _, p := range d.Peers {
 		if p.Answers() && !p.Edge && (!p.Draining || !d.sharesStorage()) {
 			free = append(free, p.Disk.Room())
-			size = append(size, p.Disk.Used+p.Disk.Free)
+			size = append(size, p.Space().Used+p.Space().Free)
 		}
 	}
 	copies := len(free)
@@ -72,9 +72,14 @@ func (d draft) roomAlerts() []api.Alert {
 	if !d.sharesStorage() || d.Room.Size == 0 || d.othersHaveSpace() {
 		return nil
 	}
-	return []api.Alert{{Kind: api.AlertRoom, Grave: d.Room.Free < minFreeSpace,
-		Text:   "The cluster is nearly full. It has room for " + human.Room(*d.Room) + ".",
-		Repair: "Add a peer, enlarge the smaller disks, or " + d.storeLessAdvice() + "."}}
+	repair := "Add a peer, enlarge the smaller disks, or " + d.storeLessAdvice() + "."
+	if slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool { return p.Space() != p.Disk }) {
+		repair = "Only the disks take new content until the uploads of cold packs work."
+	} else if slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool { return p.Cold != nil }) {
+		repair = "Add a peer, raise storage.cold_max, or " + d.storeLessAdvice() + "."
+	}
+	return []api.Alert{{Kind: api.AlertRoom, Grave: d.Room.Free < minFreeSpace, Repair: repair,
+		Text: "The cluster is nearly full. It has room for " + human.Room(*d.Room) + "."}}
 }
 
 // storeLessAdvice says how to release space. A volunteer cannot remove the pins of its mirror.
@@ -87,17 +92,20 @@ func (d draft) storeLessAdvice() string {
 
 // diskAlerts returns an alert if a peer's disk is full, or will be.
 func (d draft) diskAlerts(p api.PeerOverview) []api.Alert {
+	space, what, remedy := p.Space(), "disk", "Raise storage.max, enlarge the disk"
+	if p.Cold != nil {
+		what, remedy = "cold store", "Raise storage.cold_max"
+	}
 	a := api.Alert{Kind: api.AlertDisk, Peer: p.ID,
-		Repair: "Raise storage.max, enlarge the disk, or " + d.storeLessAdvice() +
-			" and run \"underlay gc\"."}
-	fullIn := time.Duration(p.Disk.FullIn) * time.Second
-	switch all := p.Disk.Used + p.Disk.Free; {
-	case all > 0 && p.Disk.Fill() > 1-lowDisk:
-		a.Text = fmt.Sprintf("The disk of %s is nearly full.", p.Label())
+		Repair: remedy + ", or " + d.storeLessAdvice() + " and run \"underlay gc\"."}
+	fullIn := time.Duration(space.FullIn) * time.Second
+	switch all := space.Used + space.Free; {
+	case all > 0 && space.Fill() > 1-lowDisk:
+		a.Text = fmt.Sprintf("The %s of %s is nearly full.", what, p.Label())
 	case human.IsLoneVolunteer(d.Overview): // its growth ends at the mirror's limit
 		return nil
 	case fullIn > 0 && fullIn < fullSoon:
-		a.Text = fmt.Sprintf("The disk of %s will be full in %s at the current rate.", p.Label(),
+		a.Text = fmt.Sprintf("The %s of %s will be full in %s at the current rate.", what, p.Label(),
 			human.Plural(max(1, int(fullIn.Hours()/24)), "day"))
 	default:
 		return nil

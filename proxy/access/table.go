@@ -161,6 +161,8 @@ func contentRows() []Route {
 		Row{Needs: Admin, On: "content"}.For(
 			"POST /ipfs/gc",
 			"POST /ipfs/verify",
+			"GET /cold",
 		),
+		Row{Needs: Admin, On: "content", Audited: true}.For("DELETE /cold/{store}"),
 	)
 }

@@ -221,7 +221,12 @@ func (h *handlers) verify(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	cold, err := boolParam(r, "cold")
+	if err != nil {
+		return err
+	}
 	return Stream(h.Logger, w, r, func(ctx context.Context, emit func(api.BlockCheck) error) error {
-		return h.Verify(ctx, repair, func(c api.BlockCheck) { _ = emit(c) }) // fails after ctx ends
+		report := func(c api.BlockCheck) { _ = emit(c) } // fails after ctx ends
+		return h.Verify(ctx, repair, cold, report)
 	})
 }

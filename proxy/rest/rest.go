@@ -42,6 +42,7 @@ type Options struct {
 	Announcements  Announcements
 	Links          *link.Survey[api.Links]
 	Traffic        *link.Method[struct{}, api.PeerTraffic]
+	Cold           ColdStores
 	Denylist       Denylist
 	Audit          Audit
 	Peers          link.Members
@@ -54,8 +55,8 @@ type Options struct {
 	// IsSpare reports whether this peer has no vote by design.
 	IsSpare func(context.Context) (bool, error)
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
-	// damaged blocks are replaced by copies from other peers.
-	Verify func(ctx context.Context, repair bool, report func(api.BlockCheck)) error
+	// damaged blocks are replaced by copies from other peers. With cold it also reads the cold packs.
+	Verify func(ctx context.Context, repair, cold bool, report func(api.BlockCheck)) error
 	// Ready returns the reason why this peer is not ready.
 	Ready func() error
 	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks
@@ -173,6 +174,8 @@ func (h *handlers) routes() []access.Route {
 		{Pattern: "POST /restore/missing", Handle: Returns(h.restoreMissing)},
 		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, h.repoGC)},
 		{Pattern: "POST " + member.VerifyPath, Handle: h.verify, Forwarded: true},
+		{Pattern: "GET /cold", Handle: Returns(h.coldStores)},
+		{Pattern: "DELETE /cold/{store}", Handle: NoContent(h.removeColdStore)},
 		{Pattern: "GET /events", Handle: h.events},
 		{Pattern: "GET /overview", Handle: Returns(h.overview)},
 		{Pattern: "GET /traffic", Handle: Returns(h.traffic)},

@@ -38,8 +38,8 @@ func startCluster(t *testing.T) (c *itest.Cluster, tokenFile string) {
 	cdn := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(cdn.Close)
 	text := fmt.Sprintf("api: {admin_token: %q, metrics_token_file: %q}\ngateway: "+
-		"{retrieval_timeout: 2s, purge_url: %q}\ntraffic: {monthly: 1TB}\n", adminToken, tokenFile,
-		cdn.URL)
+		"{retrieval_timeout: 2s, purge_url: %q}\ntraffic: {monthly: 1TB}\nstorage: {cold: %q}\n",
+		adminToken, tokenFile, cdn.URL, t.TempDir())
 	if err := errors.Join(os.WriteFile(tokenFile, []byte(metricsToken), 0o600),
 		os.WriteFile(settings, []byte(text), 0o600)); err != nil {
 		t.Fatal(err)

@@ -20,6 +20,12 @@ func printCapacity(s *cli.Session, o api.Overview) {
 		s.Printf("Safety  %s", cli.Printable(human.MayLose(o)))
 	}
 	s.Printf("Room    %s", human.Room(*o.Room))
+	if text := human.Cold(o); text != "" {
+		s.Printf("Cold    %s", cli.Printable(text))
+	}
+	if text := human.OneBucket(o); text != "" {
+		s.Printf("        %s", text)
+	}
 	label := "Fill"
 	for _, line := range fillByZone(o) {
 		s.Printf("%-8s%s", label, cli.Printable(line))
@@ -60,7 +66,7 @@ func fillOf(p api.PeerOverview) string {
 	if !p.Answers() {
 		return "-"
 	}
-	return human.DiskUsage(p.Disk)
+	return human.DiskUsage(p.Space())
 }
 
 // describeDrain returns a sentence about a draining member.

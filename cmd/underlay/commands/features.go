@@ -42,8 +42,8 @@ func All() []cli.Feature { return append(features(), cli.Feature{AddCommands: ad
 func addCoreCommands(root *cobra.Command, g *cli.Globals) {
 	cli.AddEveryday(root, cli.GroupRun, setup.InitCommand(g), setup.JoinCommand(g), statusCommand(g),
 		peersCommand(g), copiesCommand(g))
-	cli.AddToGroup(root, cli.GroupRun, balanceCommand(g), secretCommand(g), upgradeCommand(g),
-		kubernetesCommand(g))
+	cli.AddToGroup(root, cli.GroupRun, balanceCommand(g), coldCommand(g), secretCommand(g),
+		upgradeCommand(g), kubernetesCommand(g))
 	cli.AddEveryday(root, cli.GroupStore, addCommand(g), lsCommand(g), getCommand(g), catCommand(g),
 		pinCommand(g))
 	cli.AddToGroup(root, cli.GroupStore, gcCommand(g), eventsCommand(g))

@@ -106,6 +106,8 @@ type peerOverview struct {
 	Public *api.PublicVitals `json:"public,omitempty"`
 	// Traffic is absent if the peer does not limit its traffic.
 	Traffic *api.TrafficVitals `json:"traffic,omitempty"`
+	// Cold is absent if the peer has no place for cold packs.
+	Cold *api.ColdVitals `json:"cold,omitempty"`
 }
 
 func showOverview(ctx context.Context, s *cli.Session) error {
@@ -196,13 +198,14 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 		maps.Copy(o.Pins, p.Counts.ByStatus)
 	}
 	if p.Error == "" {
-		most := p.Disk.Used + p.Disk.Free
+		most := p.Space().Used + p.Space().Free
 		o.Voter = &p.Consensus.Voter
 		o.Applied = &p.Consensus.Applied
 		o.Behind = &p.Behind
 		o.RepoSize = &p.Disk.Used
 		o.StorageMax = &most
 		o.Traffic = p.Traffic
+		o.Cold = p.Cold
 	}
 	return o
 }
@@ -271,9 +274,14 @@ func (o overview) printFeatures(s *cli.Session, indent string, pick func(cli.Sta
 
 // printPeers prints the table of peers, and the alerts.
 func (o overview) printPeers(s *cli.Session) {
-	s.BeginTable("PEER", "ROLE", "BEHIND", "PINNED", "WAITING", "FAILING", "DISK", "STATE")
+	heads := []string{"PEER", "ROLE", "BEHIND", "PINNED", "WAITING", "FAILING", "DISK"}
+	cold := slices.ContainsFunc(o.Peers, func(p peerOverview) bool { return p.Cold != nil })
+	if cold {
+		heads = append(heads, "COLD", "TO UPLOAD")
+	}
+	s.BeginTable(append(heads, "STATE")...)
 	for _, p := range o.Peers {
-		s.Row(nil, "", p.cells(o.Counting)...)
+		s.Row(nil, "", p.cells(o.Counting, cold)...)
 	}
 	if len(o.Alerts) > 0 {
 		s.Printf("")
@@ -298,8 +306,9 @@ func downState(reachedBy []string, sick []api.SickVolume) string {
 	return "down"
 }
 
-// cells returns the peer's row in the table. With counting, its numbers of pins are unknown.
-func (p peerOverview) cells(counting bool) []string {
+// cells returns the peer's row in the table. With counting, its numbers of pins are unknown. With
+// cold, the table has the columns of cold packs.
+func (p peerOverview) cells(counting, cold bool) []string {
 	name := cmp.Or(p.Name, p.ID)
 	role := "-"
 	state := "up"
@@ -314,7 +323,11 @@ func (p peerOverview) cells(counting bool) []string {
 		role = "learner"
 	}
 	if p.Error != "" {
-		return []string{name, role, "-", "-", "-", "-", "-", downState(p.ReachedBy, p.Sick)}
+		cells := []string{name, role, "-", "-", "-", "-", "-"}
+		if cold {
+			cells = append(cells, "-", "-")
+		}
+		return append(cells, downState(p.ReachedBy, p.Sick))
 	}
 	if p.Waiting != "" {
 		state = "up; no vote: " + p.Waiting
@@ -332,8 +345,8 @@ func (p peerOverview) cells(counting bool) []string {
 	if !counting {
 		pins = p.pinCells()
 	}
-	return slices.Concat([]string{name, role, fmt.Sprint(*p.Behind)}, pins,
-		[]string{human.Size(*p.RepoSize) + " of " + human.Size(*p.StorageMax), state})
+	return slices.Concat([]string{name, role, fmt.Sprint(*p.Behind)}, pins, p.spaceCells(cold),
+		[]string{state})
 }
 
 // pinCells returns the numbers of the peer's pinned, waiting and failing pins.

@@ -14,8 +14,11 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
+// verifyOptions are the flags of "underlay verify".
+type verifyOptions struct{ repair, cold bool }
+
 func verifyCommand(g *cli.Globals) *cobra.Command {
-	var repair bool
+	var o verifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify [PEER...]",
 		Short: "Check all stored blocks for damage",
@@ -23,10 +26,12 @@ func verifyCommand(g *cli.Globals) *cobra.Command {
 			"another. Peers also do this slowly in the background, and fetch copies of damaged blocks " +
 			"from each other.",
 	}
-	cmd.Flags().BoolVar(&repair, "repair", false, "wait until damaged blocks are replaced by copies "+
+	cmd.Flags().BoolVar(&o.repair, "repair", false, "wait until damaged blocks are replaced by copies "+
 		"from other peers")
+	cmd.Flags().BoolVar(&o.cold, "cold", false, "also download and check all cold packs, for which "+
+		"a provider may charge")
 	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		return verifyAll(ctx, s, args, repair)
+		return verifyAll(ctx, s, args, o)
 	})
 }
 
@@ -47,7 +52,7 @@ func membersNamed(ctx context.Context, s *cli.Session,
 	return found, nil
 }
 
-func verifyAll(ctx context.Context, s *cli.Session, names []string, repair bool) error {
+func verifyAll(ctx context.Context, s *cli.Session, names []string, o verifyOptions) error {
 	peers, err := membersNamed(ctx, s, names)
 	if err != nil {
 		return err
@@ -55,7 +60,7 @@ func verifyAll(ctx context.Context, s *cli.Session, names []string, repair bool)
 	s.BeginTable("PEER", "CHECKED", "DAMAGED", "ERROR")
 	var faults []error
 	for _, p := range peers {
-		last, err := verifyOne(ctx, s, p, repair)
+		last, err := verifyOne(ctx, s, p, o)
 		fault := ""
 		switch {
 		case err != nil:
@@ -80,9 +85,13 @@ func verifyAll(ctx context.Context, s *cli.Session, names []string, repair bool)
 
 // verifyOne returns the final report after verifying a peer's blocks.
 func verifyOne(ctx context.Context, s *cli.Session, p clusterapi.ID,
-	repair bool) (last api.BlockCheck, err error) {
+	o verifyOptions) (last api.BlockCheck, err error) {
 	last.Peer = p.ID.String()
-	err = s.API.Verify(ctx, last.Peer, repair, func(c api.BlockCheck) error {
+	verify := s.API.Verify
+	if o.cold {
+		verify = s.API.VerifyCold
+	}
+	err = verify(ctx, last.Peer, o.repair, func(c api.BlockCheck) error {
 		last = c
 		s.Progress.Show("checking "+nameOf(p), uint64(c.Checked), uint64(c.Total),
 			human.Plural(int(c.Damaged), "damaged block"))

@@ -164,7 +164,9 @@ func (to sink) machine(s peer.Stats) {
 	to.counter("underlay_peer_network_bytes_total", float64(s.Received), traffic, "direction", "in")
 	to.counter("underlay_peer_network_bytes_total", float64(s.Sent), traffic, "direction", "out")
 	to.public(s.Public)
-	to.gauge("underlay_blocks_bytes", float64(s.Blocks), "Size of the node's repository on disk.")
+	to.cold(s.Space.Cold)
+	to.gauge("underlay_blocks_bytes", float64(s.Blocks),
+		"Size of the node's repository, with its cold blocks.")
 	to.gauge("underlay_blocks_limit_bytes", float64(s.MaxBlocks),
 		"Largest allowed size of the repository.")
 	to.gauge("underlay_blocks_cached_bytes", float64(s.Space.Cached),
