@@ -33,7 +33,7 @@ func (s *Storage) rows() []Setting {
 			"Period in which every stored block is checked once; 0s: only on request."),
 		fixed(&s.Cold, "storage.cold", "", optional(placeProblem("storage")),
 			"Place to which this peer moves older content: s3://BUCKET/PREFIX, or a directory on a "+
-				"large volume; empty: all content stays on the disk."),
+				"large volume; empty: all content stays on the disk. See docs/operate/cold.md."),
 		live(&s.ColdMax, "storage.cold_max", defaultColdMax, checkSize,
 			"Space for this peer's content with storage.cold; storage.max then bounds only the disk."),
 		fixed(&s.S3Endpoint, "storage.s3_endpoint", "", optional(urlProblem),

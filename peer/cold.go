@@ -5,24 +5,41 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
+
+// coldStartWait is how long a starting peer may look for its cluster, or found one, before that
+// counts as a failure of its uploads.
+const coldStartWait = 10 * time.Second
 
 var errColdNeedsUpgrade = errors.New("nothing is uploaded before the upgrade is finished; run " +
 	"\"underlay upgrade finish\"")
 
 func (p *Peer) coldHooks() packs.ColdHooks {
 	return packs.ColdHooks{MayUpload: p.mayUploadCold,
-		Owner: func(context.Context) (cluster, peer string) { return p.ColdCluster(), p.opts.Name }}
+		VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery },
+		Owner:       func(context.Context) (cluster, peer string) { return p.ColdCluster(), p.opts.Name }}
 }
 
 // mayUploadCold refuses uploads while a rollback is possible, and to an unsuitable place.
 func (p *Peer) mayUploadCold(ctx context.Context) error {
-	if !capability.Finished(ctx, p.consensus, capability.SavedStops) {
+	finished := func() bool { return capability.Finished(ctx, p.consensus, capability.SavedStops) }
+	for time.Since(p.started) < coldStartWait && (p.Ready() != nil || !finished()) {
+		if !syncs.Sleep(ctx, 50*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+	if !finished() {
+		if err := p.Ready(); err != nil {
+			return fmt.Errorf("nothing is uploaded before this peer has its cluster: %w", err)
+		}
 		return errColdNeedsUpgrade
 	}
 	if p.opts.CheckCold == nil {

@@ -9,13 +9,14 @@ import (
 // serveCold runs the loops of the cold packs until ctx ends. Before the first upload it makes the
 // repository one that release 0.7 refuses, because that would take cold packs for lost ones.
 func (m *packMaintainer) serveCold(ctx context.Context, hooks packs.ColdHooks) {
-	m.store.ServeCold(ctx, packs.ColdHooks{Owner: hooks.Owner,
-		MayUpload: func(ctx context.Context) error {
-			if err := hooks.MayUpload(ctx); err != nil {
-				return err
-			}
-			return writeColdSpec(m.node.Repo.Path())
-		}})
+	allowed := hooks.MayUpload
+	hooks.MayUpload = func(ctx context.Context) error {
+		if err := allowed(ctx); err != nil {
+			return err
+		}
+		return writeColdSpec(m.node.Repo.Path())
+	}
+	m.store.ServeCold(ctx, hooks)
 }
 
 // ColdSpace describes the cold packs of a node, and the disk in front of them.
@@ -32,7 +33,8 @@ func (m *packMaintainer) coldSpace() (_ *ColdSpace, err error) {
 	if !ok {
 		return nil, nil
 	}
-	c := &ColdSpace{ColdStatus: status, Max: m.store.Limits().Cold}
+	c := &ColdSpace{ColdStatus: status}
+	c.Max, _ = m.store.Capacity()
 	c.DiskUsed, c.DiskMax, err = m.store.DiskSpace()
 	return c, err
 }

@@ -44,6 +44,15 @@ func (s *spaceLimiter) coldOptions(o Options) *packs.ColdOptions {
 // not lower it.
 func (s *Store) Capacity() (bytes int64, ok bool) { return s.space.coldLimit(), s.UsesPlace() }
 
+// DiskSpace returns the bytes on the disk without the cache, and the size to which they may grow.
+func (s *Store) DiskSpace() (used, most int64, err error) {
+	free, _, err := s.space.diskFree()
+	s.space.mu.Lock()
+	defer s.space.mu.Unlock()
+	used = s.space.stats.Used() - s.space.stats.Cached
+	return used, max(0, used+free), err
+}
+
 func (s *spaceLimiter) coldLimit() int64 { return cmp.Or(s.limit.Load().Cold, math.MaxInt64/2) }
 
 // free returns the free space for kept blocks, which may be negative, and the total space. Both are
