@@ -38,11 +38,11 @@ func (g *Gateway) sources(o Options, cfg *config.Config,
 	if cfg.Gateway.NoFetch || o.HeldOnly {
 		all = inCluster
 	}
-	c.ReadAhead = readahead.New(allowedBlocks(all, o.Policy))
+	c.ReadAhead = readahead.New(allowedBlocks(all, o.Policy), o.Cold.Hints)
 	c.Blocks = c.ReadAhead.Blocks
 	c.ForBlocks = o.ForBlocks
 	c.WithoutGateways = o.WithoutGateways
-	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: c.Blocks.Blockstore().Get,
+	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: o.Cold.local(c.Blocks.Blockstore()),
 		Memory: o.CacheBytes, Timeout: o.Limits.RetrievalTimeout, Background: g.background,
 		Generation: func() uint64 { return o.Policy.Generation() + o.Removals() }}) // both only grow
 

@@ -38,7 +38,7 @@ func (s allowedStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) 
 		return nil, err
 	}
 	limits.Yield(ctx)
-	return s.Blockstore.Get(ctx, c)
+	return withBoxoStatus(s.Blockstore.Get(ctx, c))
 }
 
 // allowedExchange is an exchange, or a session of one, that never requests denied blocks.
@@ -61,7 +61,7 @@ func (x allowedExchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block,
 	if err := x.policy.CheckBlock(c); err != nil {
 		return nil, err
 	}
-	return x.fetcher.GetBlock(ctx, c)
+	return withBoxoStatus(x.fetcher.GetBlock(ctx, c))
 }
 
 // GetBlocks implements exchange.Fetcher. Denied blocks are omitted, as if no peer had them.

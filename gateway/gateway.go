@@ -81,6 +81,7 @@ type Options struct {
 	ForBlocks func(context.Context) context.Context
 	// WithoutGateways marks the contexts whose blocks must not be requested from other gateways.
 	WithoutGateways func(context.Context) context.Context
+	Cold            Cold
 
 	// LandingPage is an HTML file for the path /. If it is empty, the path leads to RootRedirect, to
 	// the node's Gateway.RootRedirect, or to a built-in page.

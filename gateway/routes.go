@@ -75,7 +75,10 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 	hosts := names.hosts
 	privateLinks := names.privateLinks(o.Private, limit.Concurrency)
 	meter := meterTraffic(o, own, hosts, limit)
-	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
+	senders := newVisitors(o)
+	serve := func(w http.ResponseWriter, r *http.Request) {
+		files.Serve(w, o.Cold.identify(senders, r), originOf(r))
+	}
 
 	return withSteps(http.HandlerFunc(serve),
 		hosts.takeKey,           // no page or foreign host gets a key

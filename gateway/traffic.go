@@ -28,7 +28,7 @@ func meterTraffic(o Options, own *pages.Pages, hosts hostRules, limit *limits.Op
 			v := senders.identify(r)
 			to := traffic.Recipient{Key: v.key, Root: rootName(r),
 				Client: traffic.Client{Addr: o.Trust.Client(r).Key()}}
-			if v.key != "" || v.listed {
+			if v.countsAsKey() {
 				to.Class = traffic.WithKey
 			}
 			if meter.Admits(to.Class) {

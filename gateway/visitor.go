@@ -27,6 +27,9 @@ type visitor struct {
 // isStranger reports whether Access.WithoutKey applies to a visitor.
 func (v visitor) isStranger() bool { return v == visitor{} }
 
+// countsAsKey reports whether the limits on the cost of anonymous visitors spare a visitor.
+func (v visitor) countsAsKey() bool { return v.key != "" || v.listed }
+
 // visitors identifies the senders of requests.
 type visitors struct {
 	Access

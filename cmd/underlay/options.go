@@ -266,7 +266,11 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.BoxoMetrics = d.meter.Boxo
 	o.Hosts = g.Hosts
 	o.PublicHost = g.PublicURL.Host()
-	o.ForBlocks = blocks.CacheOnly
+	o.ForBlocks = blocks.ForVisitor
+	o.Cold.Identified = blocks.Identified
+	if cold := ipfs.ColdReads(p.Node()); cold.Enabled() {
+		o.Cold.Hints, o.Cold.Refuse = cold, blocks.WithoutCold
+	}
 	o.WithoutGateways = exchange.WithoutGateways
 	return o
 }

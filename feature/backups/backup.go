@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -184,7 +185,13 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 		if local == nil {
 			return block.RawData(), nil
 		}
+		if errors.Is(local, packs.ErrCannotRead) {
+			return nil, repository.Unreadable{Err: local}
+		}
 		block, absent, err := members.Get(ctx, c)
+		if errors.Is(err, packs.ErrCannotRead) {
+			return nil, repository.Unreadable{Err: err}
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/blockhash"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
@@ -59,6 +60,9 @@ func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 		}
 	}
 	b, err := r.block(ctx, c)
+	if errors.Is(err, packs.ErrCannotRead) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, missingError{fmt.Errorf("block %s is missing or damaged", c)}
 	}

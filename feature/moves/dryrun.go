@@ -60,7 +60,10 @@ func (r *run) checkInCluster(ctx context.Context, pin clusterapi.Pin) error {
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		links, err := r.links(ctx, c)
 		if errors.As(err, new(missingError)) {
-			if b := read(c); b != nil {
+			switch b, err := read(c); {
+			case err != nil:
+				return nil, err
+			case b != nil:
 				return decodeLinks(b)
 			}
 		}

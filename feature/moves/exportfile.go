@@ -23,6 +23,7 @@ import (
 	stored "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // maxFailedWrites is the number of consecutive failed writes that end an export. The fault is then
@@ -199,7 +200,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 	}
 	ctx, end := context.WithCancel(stored.CacheOnly(ctx))
 	defer end()
-	source := readahead.New(r.o.Node.Blocks)
+	source := readahead.New(r.o.Node.Blocks, ipfs.ColdReads(r.o.Node))
 	ctx, ahead := source.Start(ctx,
 		readahead.Link{Cid: pin.Cid.Cid, Scope: readahead.Depth(int(pin.MaxDepth))})
 	defer ahead.Close()
@@ -207,6 +208,9 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 		limited, cancel := context.WithTimeout(ctx, r.stallTimeout)
 		defer cancel()
 		b, err := source.Blocks.GetBlock(limited, c)
+		if errors.Is(err, packs.ErrCannotRead) {
+			return nil, err
+		}
 		if err != nil {
 			return nil, missingError{fmt.Errorf("no peer has sent block %s: %w", c, err)}
 		}
@@ -229,7 +233,10 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 		return nil
 	}
 	get, err := r.memberReader(ctx)
-	if err != nil || get(root) == nil {
+	if err != nil {
+		return err
+	}
+	if b, err := get(root); b == nil {
 		return err
 	}
 	name := root.String() + partialSuffix
@@ -240,9 +247,9 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 		}
 		return r.walk(ctx, clusterapi.PinCid(clusterapi.NewCid(root)),
 			func(c cid.Cid) ([]cid.Cid, error) {
-				b := get(c)
+				b, err := get(c)
 				if b == nil {
-					return nil, nil
+					return nil, err
 				}
 				links, _ := dags.DecodeLinks(b) // an undecodable block is saved without its links
 				copied(len(b.RawData()))
@@ -264,22 +271,25 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 }
 
 // memberReader returns a function that reads a block from this peer or another member. The function
-// returns nil for an unavailable block.
-func (r *run) memberReader(ctx context.Context) (func(cid.Cid) blocks.Block, error) {
+// returns nil for an unavailable block, and an error only for a held one that cannot be read now.
+func (r *run) memberReader(ctx context.Context) (func(cid.Cid) (blocks.Block, error), error) {
 	members, err := ipfs.Members(r.o.Node)
 	if err != nil {
 		return nil, err
 	}
 	source := members.NewSource()
-	return func(c cid.Cid) blocks.Block {
+	return func(c cid.Cid) (blocks.Block, error) {
 		if verifcid.ValidateCid(verifcid.DefaultAllowlist, c) != nil {
-			return nil
+			return nil, nil
 		}
 		b, err := r.o.Node.Blockstore.Get(ctx, c)
-		if err != nil {
-			// After an error the block counts as unavailable. The caller's walk notices a cancelled ctx.
-			b, _, _ = source.Get(exchange.Bulk(ctx), c)
+		if err != nil && !errors.Is(err, packs.ErrCannotRead) {
+			b, _, err = source.Get(exchange.Bulk(ctx), c)
 		}
-		return b
+		if errors.Is(err, packs.ErrCannotRead) {
+			return nil, err
+		}
+		// After another error the block counts as unavailable. The caller's walk notices a cancelled ctx.
+		return b, nil
 	}, nil
 }

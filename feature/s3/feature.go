@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy/upload"
 )
@@ -45,7 +46,7 @@ type Service struct {
 func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
-		CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
+		CheckCopies: p.CheckCopies, Sealer: p.Secrets(), Cold: ipfs.ColdReads(p.Node()),
 		DefaultKind: o.DefaultKind})
 	p.Replicated().Quotas.SetInterimFinder(store.InterimPins)
 	o.Sites.UseBuckets(store.BucketOfSite)

@@ -148,7 +148,11 @@ func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjec
 		}
 		out := &s3.GetObjectOutput{ContentLength: &s.length, Metadata: o.Meta}
 		if c.r.Method == http.MethodGet {
-			out.Body, err = b.Open(c.ctx, o.Content, s.from, s.length)
+			open := b.Open
+			if c.isAnonymousRead() {
+				open = b.OpenAnonymous
+			}
+			out.Body, err = open(c.ctx, o.Content, s.from, s.length)
 			if err != nil {
 				return nil, err
 			}

@@ -17,7 +17,11 @@ const maxMeteredReads = 512
 // isMetered reports whether the peer's limits on traffic apply: versitygw has allowed the request
 // as an anonymous read. Signed requests are a private API, also with the signature in the URL.
 func (c *call) isMetered() bool {
-	return c.o.Traffic.Active() && (c.r.Method == http.MethodGet || c.r.Method == http.MethodHead) &&
+	return c.o.Traffic.Active() && c.isAnonymousRead()
+}
+
+func (c *call) isAnonymousRead() bool {
+	return (c.r.Method == http.MethodGet || c.r.Method == http.MethodHead) &&
 		c.fast.UserValue(string(utils.ContextKeyPublicBucket)) != nil
 }
 

@@ -3,6 +3,7 @@ package content
 import (
 	"context"
 	"errors"
+	"net/http"
 	"time"
 
 	"github.com/ipfs/boxo/path"
@@ -23,10 +24,11 @@ const (
 
 // findInHistory looks for the requested file in the recently replaced versions of the name, for
 // pages that were opened before. If it finds the file, that version becomes the request's root.
-// A link that somebody follows gets nothing, and neither does a preview.
-func (cr *contentRequest) findInHistory() (resolvedPath, bool) {
+// A link that somebody follows gets nothing, and neither does a preview. The error is that of a
+// held block that cannot be read now.
+func (cr *contentRequest) findInHistory() (_ resolvedPath, found bool, _ error) {
 	if cr.name.Preview || cr.isNavigation() {
-		return resolvedPath{}, false
+		return resolvedPath{}, false, nil
 	}
 	ctx, cancel := context.WithTimeout(cr.ctx, historyTimeout)
 	defer cancel()
@@ -44,10 +46,13 @@ func (cr *contentRequest) findInHistory() (resolvedPath, bool) {
 		if _, denied := errors.AsType[*policy.Denied](err); denied {
 			break // an older copy must not take the place of a denied file
 		}
+		if err != nil && statusOf(err) == http.StatusServiceUnavailable {
+			return p, false, err
+		}
 		if err == nil && p.Kind == hot.File {
 			cr.target, cr.root = old.target, old.root
-			return p, true
+			return p, true, nil
 		}
 	}
-	return resolvedPath{}, false
+	return resolvedPath{}, false, nil
 }

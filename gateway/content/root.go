@@ -75,11 +75,12 @@ func (cr *contentRequest) findRoot() error {
 		return err
 	}
 	err := cr.admit(Root{Text: cr.root[1], Block: cr.wantsBlock() && !cr.path.Mutable()})
-	switch {
-	case err != nil:
+	if err != nil || !onlyCached && !cr.origin.HeldOnly {
 		return err
-	case !onlyCached && !cr.origin.HeldOnly || cr.isInCluster():
-		return nil
+	}
+	switch held, err := cr.isInCluster(); {
+	case held || err != nil:
+		return err
 	case onlyCached:
 		return notCached()
 	}
@@ -87,11 +88,15 @@ func (cr *contentRequest) findRoot() error {
 }
 
 // isInCluster reports whether the cluster holds the path and the first block at its end. Clients
-// see all peers as one gateway, so that counts as cached.
-func (cr *contentRequest) isInCluster() bool {
+// see all peers as one gateway, so that counts as cached. The error is that of a held block that
+// cannot be read now.
+func (cr *contentRequest) isInCluster() (bool, error) {
 	defer cr.meter.observeCall("IsCached", time.Now(), nil)
 	_, first, err := cr.o.ClusterBackend.GetBlock(cr.o.ForBlocks(cr.r.Context()), cr.target)
-	return err == nil && first.Close() == nil
+	if err != nil && statusOf(err) == http.StatusServiceUnavailable {
+		return false, err
+	}
+	return err == nil && first.Close() == nil, nil
 }
 
 // checkHash refuses a CID whose hash no IPFS node accepts, such as an overlong inline block.

@@ -75,7 +75,10 @@ func (cr *contentRequest) servePublished() error {
 	}
 	if !hasFile && (rule.Line == 0 || rule.CatchAll) && website.IsHashed(cr.sitePath()) {
 		cr.uncached = true // the response changes with the time and with the name's history
-		if old, ok := cr.findInHistory(); ok {
+		switch old, found, err := cr.findInHistory(); {
+		case err != nil:
+			return err
+		case found:
 			return cr.serveFile(old, old.header())
 		}
 		if !strings.HasSuffix(rule.To, gopath.Ext(cr.sitePath())) {

@@ -27,9 +27,9 @@ func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 		s.get, s.getNext = c.nodeWithTimeout, c.nodeWithTimeout
 	}
 	if p.Local {
-		s.getNext = c.local
+		s.getNext, s.tentative = c.local, true
 	}
-	for left := p.Length; left > 0; s.getNext = s.get {
+	for left := p.Length; left > 0; s.getNext, s.tentative = s.get, false {
 		piece, err := s.next()
 		if err != nil {
 			return err

@@ -29,6 +29,7 @@ type stream struct {
 	get            getNode // for parts read ahead
 	getNext        getNode // for the next part
 	keep           bool
+	tentative      bool  // the stream may fail for lack of a local block, so it reads nothing ahead yet
 	offset         int64 // the next byte
 	readAheadEnd   int64 // reading ahead ends here
 	queue          []item
@@ -166,7 +167,7 @@ func (s *stream) read(p *part) (*Node, error) {
 // fillWindow reads the following parts ahead, within the limits of this stream and of all streams
 // together.
 func (s *stream) fillWindow() {
-	if s.cache.slow.has(s.root) {
+	if s.tentative || s.cache.slow.has(s.root) {
 		return
 	}
 	for i := 1; i < len(s.queue); i++ {

@@ -33,8 +33,12 @@ type observedStore struct{ blockstore.Blockstore }
 
 // Get implements blockstore.Blockstore.
 func (s observedStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	r := optionsOf(ctx).reader
+	if r != nil && r.service.isCold(c) {
+		r.noteCold(c)
+	}
 	b, err := s.Blockstore.Get(ctx, c)
-	switch r := optionsOf(ctx).reader; {
+	switch {
 	case r == nil:
 	case err == nil:
 		r.NoteRead(c, b.RawData())

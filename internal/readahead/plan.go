@@ -32,6 +32,7 @@ type step struct {
 	element   *list.Element
 	requested time.Time // zero: nobody has asked the exchange
 	fetch     *fetch    // nil: it is not read ahead
+	cold      bool      // it is requested from the store's place
 	unread    int64     // share of Reader.unread
 }
 

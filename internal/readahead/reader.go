@@ -38,6 +38,7 @@ type Reader struct {
 	expected int64               // bytes of the running fetches
 	unread   int64               // bytes that were fetched, and not read
 	missed   bool                // the reader has missed a block
+	cold     bool                // the reader has read a cold block, which counts as a miss
 	stopped  bool
 }
 
@@ -101,6 +102,9 @@ func (r *Reader) NoteRead(c cid.Cid, data []byte) {
 	r.update(c, func(s *step) {
 		r.plan.cursor = s.element
 		r.plan.dropSkipped()
+		if s.cold {
+			r.noteArrival(s, int64(len(data)))
+		}
 		r.consume(s, data)
 	})
 }
@@ -112,6 +116,17 @@ func (r *Reader) noteMissing(c cid.Cid) {
 		r.plan.cursor = s.element
 		if s.fetch == nil {
 			s.requested = time.Now()
+		}
+	})
+}
+
+// noteCold records that the reader is about to read a cold block.
+func (r *Reader) noteCold(c cid.Cid) {
+	r.update(c, func(s *step) {
+		r.missed, r.cold = true, true
+		r.plan.cursor = s.element
+		if !s.cold {
+			s.cold, s.requested = true, time.Now()
 		}
 	})
 }
@@ -187,6 +202,9 @@ func (r *Reader) fillWindow() {
 
 // start starts the fetch of a step, if the limits allow it. The caller holds mu.
 func (r *Reader) start(s *step, expected int64) bool {
+	if r.cold && r.service.isCold(s.Cid) {
+		return r.hint(s)
+	}
 	if len(r.fetches) == WindowBlocks || r.expected+expected > int64(r.window) {
 		return false
 	}
@@ -199,18 +217,31 @@ func (r *Reader) start(s *step, expected int64) bool {
 	s.fetch, s.requested = f, time.Now()
 	r.fetches[f] = struct{}{}
 	r.expected += expected
+	expands := r.cold && s.Scope != nil && s.Cid.Type() != cid.Raw
 	r.running.Go(func() {
 		defer cancel()
-		f.err = request.Run(ctx, func() error { return r.load(ctx, s) })
+		f.err = request.Run(ctx, func() error { return r.load(ctx, s, expands) })
 		r.finish(s)
 	})
 	return true
 }
 
-// load fetches the block of a step, and plans its links. It does not read a stored block, because
-// the reader may skip that one with everything below it.
-func (r *Reader) load(ctx context.Context, s *step) error {
-	if stored, err := r.service.Blocks.Blockstore().Has(ctx, s.Cid); stored || err != nil {
+// hint is start for a cold block, which waits in the store's own buffer. The caller holds mu, so
+// the hint cannot come after the read.
+func (r *Reader) hint(s *step) bool {
+	if (s.allowed == nil || s.allowed()) && !r.service.cold.Hint(r.ctx, s.Cid) {
+		return false
+	}
+	s.cold, s.requested = true, time.Now()
+	return true
+}
+
+// load fetches the block of a step, and plans its links. The reader may skip a stored block with
+// everything below it, so load reads one only with expands: cold blocks are always below stored
+// ones.
+func (r *Reader) load(ctx context.Context, s *step, expands bool) error {
+	stored, err := r.service.Blocks.Blockstore().Has(ctx, s.Cid)
+	if stored && !expands || err != nil {
 		return err
 	}
 	if ctx.Err() != nil || s.allowed != nil && !s.allowed() {
@@ -222,7 +253,9 @@ func (r *Reader) load(ctx context.Context, s *step) error {
 	}
 	r.mu.Lock() // also keeps the reader to one decoded block at a time
 	defer r.mu.Unlock()
-	r.noteArrival(s, int64(len(b.RawData())))
+	if !stored {
+		r.noteArrival(s, int64(len(b.RawData())))
+	}
 	if r.plan.steps[s.Cid] != s || r.plan.isCrowded(0) {
 		return nil
 	}

@@ -64,7 +64,7 @@ func newRig(t *testing.T, content *providertest.Content, root ipld.Node, speed i
 	into blockstore.Blockstore) *rig {
 	l := &line{Interface: offline.Exchange(content.Store), speed: speed,
 		sending: make(chan struct{}, 1)}
-	service := New(blockservice.New(into, l))
+	service := New(blockservice.New(into, l), nil)
 	ctx, reader := service.Start(t.Context(), Link{Cid: root.Cid(), Scope: All})
 	t.Cleanup(func() {
 		reader.Close()

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/internal/callopts"
@@ -28,14 +29,25 @@ type Service struct {
 	// Blocks is the block service for the contexts of readers and tickets.
 	Blocks blockservice.BlockService
 
+	cold                    Cold // may be nil
 	tickets, backlog, links *semaphore.Weighted
 }
 
-// New returns a service that reads from the store and the exchange of another block service.
-func New(from blockservice.BlockService) *Service {
-	return &Service{Blocks: observe(from), tickets: semaphore.NewWeighted(maxTickets),
+// Cold knows the stored blocks whose reads are slow. coldread.Reads implements it.
+type Cold interface {
+	IsCold(cid.Cid) bool
+	// Hint starts to read a block without waiting, or returns false if it must be repeated later.
+	Hint(context.Context, cid.Cid) bool
+}
+
+// New returns a service that reads from the store and the exchange of another block service. cold
+// may be nil.
+func New(from blockservice.BlockService, cold Cold) *Service {
+	return &Service{Blocks: observe(from), cold: cold, tickets: semaphore.NewWeighted(maxTickets),
 		backlog: semaphore.NewWeighted(maxBacklog), links: semaphore.NewWeighted(maxLinks)}
 }
+
+func (s *Service) isCold(c cid.Cid) bool { return s.cold != nil && s.cold.IsCold(c) }
 
 // callOptions travel in a context, because boxo's block service is between a caller and the store.
 // At most one field is set.

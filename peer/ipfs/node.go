@@ -34,8 +34,8 @@ type Options struct {
 	Cold *packs.ColdOptions
 	// Traffic paces and counts the Bitswap replies to other nodes than the members'. May be nil.
 	Traffic *traffic.Meter
-	// OnPutError receives the error from a failed block write, with the request's context, because
-	// kubo returns only its text. May be nil.
+	// OnPutError receives the error from a failed block write or cold read, with the request's context,
+	// because kubo returns only its text. May be nil.
 	OnPutError func(context.Context, error) error
 
 	// BuildConfig returns the content of kubo's configuration file, made from the default
@@ -79,6 +79,7 @@ func Close(node *core.IpfsNode) error {
 
 // startNode starts a node on the repository. A started node owns it.
 func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, error) {
+	r = r.(nodeRepo).withColdReads(o.OnPutError)
 	conf, err := r.Config()
 	if err != nil {
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
@@ -114,13 +115,13 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
 	}
-	limit := bitswapserver.Limit{Meter: o.Traffic, IsMember: gater.isMember}
+	limit := bitswapserver.Limit{Meter: o.Traffic, IsMember: gater.isMember, Cold: r.(nodeRepo).cold}
 	server := chooseBitswapServer(conf, limit)
 	*r.(nodeRepo).bitswap = server
 	r.(nodeRepo).hideBitswapServer.Store(server.own)
 	r.(nodeRepo).hideImports.Store(true)
 	// The node serves other peers with this context. The blocks that they read are only cached.
-	node, err := core.NewNode(blocks.CacheOnly(ctx), build)
+	node, err := core.NewNode(blocks.ForVisitor(ctx), build)
 	if err != nil {
 		return nil, fmt.Errorf("start IPFS node: %w", err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 	"github.com/underlay/underlay/peer/ipfs/importconf"
 )
@@ -35,6 +36,8 @@ type nodeRepo struct {
 	all      repo.Datastore // the blocks, and kubo's own datastore
 	calls    *syncs.Gate    // of kubo's datastore, see gatedStore
 	removals *removalSlot
+	cold     *coldread.Reads
+	members  *atomic.Pointer[exchange.Exchange] // set while the node starts
 
 	noKeyCache bool // see Config
 	copiesData bool // the store keeps no reference to the data of a block
@@ -55,8 +58,8 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) node
 	calls := new(syncs.Gate)
 	counted := countedKuboStore{countedStore{DatastoreWrapper{r.Datastore()}, volume}}
 	return nodeRepo{Repo: r, pins: pins, volume: volume, blocks: new(customStore), calls: calls,
-		removals: new(removalSlot),
-		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
+		removals: new(removalSlot), members: new(atomic.Pointer[exchange.Exchange]),
+		all: gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
 		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool), hideImports: new(atomic.Bool),
 		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses), denylists: new(Denylists),
 		bitswap: new(bitswapChoice)}
@@ -167,13 +170,15 @@ func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGSe
 // replaceBlocks refuses blocks that are too large to copy, whichever way they come. It also passes
 // the codecs of blocks to the store, because a datastore never gets them.
 func replaceBlocks(base node.BaseBlocks, own nodeRepo) node.BaseBlocks {
-	return blocks.WithLimit(watchedStore{blocks.WithCodecs(base), own.removals})
+	store := blocks.WithLimit(watchedStore{blocks.WithCodecs(base), own.removals})
+	return own.cold.Store(store, own.fromMembers)
 }
 
 func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,
 	store blockstore.Blockstore, own nodeRepo) boxoexchange.Interface {
 	x := exchange.New(h, store, wider,
-		exchange.Options{SyncBlocks: own.syncBlocks, ReuseBuffers: own.copiesData})
+		exchange.Options{SyncBlocks: own.syncBlocks, ReuseBuffers: own.copiesData, Cold: own.cold})
+	own.members.Store(x)
 	life.Append(fx.StopHook(x.Close))
 	return x
 }

@@ -86,7 +86,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
-		readAhead: readahead.New(node.Blocks), mayCollect: func() error { return nil },
+		readAhead: readahead.New(node.Blocks, nil), mayCollect: func() error { return nil },
 	}
 	stop := func(cid.Cid, clusterapi.IPFSPinStatus) error { return fs.SkipAll }
 	if p.Each(context.Background(), stop) == nil { // a node without pins has none to check

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -18,7 +19,9 @@ import (
 	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -71,13 +74,26 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 	return callOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
 		data, err := b.get.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err != nil {
-			return nil, err
+			return nil, b.explain(ctx, id, c, err)
 		}
 		if !blockhash.Matches(ctx, c, data) {
 			return nil, fmt.Errorf("block %s of peer %s: %w", c, id, blockstore.ErrHashMismatch)
 		}
 		return blocks.NewBlockWithCid(data, c)
 	})
+}
+
+// explain returns a packs.ErrCannotRead if a peer has a block that it has failed to send. Kubo's
+// errors have no codes.
+func (b *clusterBlocks) explain(ctx context.Context, id peer.ID, c cid.Cid, failure error) error {
+	remote, ok := errors.AsType[*link.RemoteError](failure)
+	if !ok || remote.Status != http.StatusServiceUnavailable {
+		return failure
+	}
+	if absent, err := b.missingOn(ctx, id, []cid.Cid{c}); err != nil || len(absent) > 0 {
+		return failure
+	}
+	return fmt.Errorf("%w%.0w", failure, packs.ErrCannotRead)
 }
 
 // GetSize returns the size of a block that any peer has.
@@ -165,7 +181,8 @@ func (b *clusterBlocks) handleHas(ctx context.Context, lines []byte) (marks []by
 var errNoBlock = errors.New("the block is not on this peer")
 
 // callOthers calls f for all other peers in parallel and returns the first success. If there is
-// none, it returns absent, and reports unreachable peers as missing.
+// none, it returns absent, and reports unreachable peers as missing. A block that a peer cannot
+// read is not absent.
 func callOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	f func(context.Context, peer.ID) (T, error)) (T, error) {
 	var none T
@@ -180,7 +197,7 @@ func callOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan T, len(others))
-	syncs.Parallel(others, func(id peer.ID) error {
+	errs := syncs.Parallel(others, func(id peer.ID) error {
 		reply, err := f(ctx, id)
 		switch {
 		case err == nil:
@@ -188,13 +205,15 @@ func callOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 			cancel() // the other requests
 		case ctx.Err() == nil && errors.Is(err, link.ErrUnreachable):
 			member.ReportMissing(ctx, id)
+		case errors.Is(err, packs.ErrCannotRead):
+			return fault.With(http.StatusServiceUnavailable, err)
 		}
 		return nil
 	})
 	if len(found) > 0 {
 		return <-found, nil
 	}
-	return none, cmp.Or(ctx.Err(), absent)
+	return none, cmp.Or(ctx.Err(), NoteFailure(ctx, cmp.Or(errs...)), absent)
 }
 
 // DeleteBlock removes the block from every peer. Each peer refuses if the pinset needs the block.

@@ -17,6 +17,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -33,6 +34,7 @@ type clusterLinks struct {
 	ipld.DAGService // with the blocks of all peers
 	own             ipld.DAGService
 	blocks          *clusterBlocks
+	cold            *coldread.Reads
 	// remoteLinks returns the links of a block and of some blocks below it. Each line is the CID of a
 	// block, followed by the CIDs of its links.
 	remoteLinks *link.Method[blockArg, []byte]
@@ -40,9 +42,9 @@ type clusterLinks struct {
 
 var _ ipld.LinkGetter = clusterLinks{}
 
-func newClusterLinks(blocks *clusterBlocks) clusterLinks {
+func newClusterLinks(blocks *clusterBlocks, cold *coldread.Reads) clusterLinks {
 	l := clusterLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
-		blocks: blocks}
+		blocks: blocks, cold: cold}
 	l.remoteLinks = link.NewMethod(blocks.peers, "/node/blocks/links", link.CallTimeout, l.handleLinks)
 	return l
 }
@@ -53,6 +55,9 @@ func offlineDAG(blocks blockstore.Blockstore) ipld.DAGService {
 
 // GetLinks implements ipld.LinkGetter.
 func (l clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
+	if l.cold.IsColdLeaf(c) {
+		return nil, nil
+	}
 	links, err := ipld.GetLinks(ctx, l.own, c)
 	if !ipld.IsNotFound(err) {
 		return links, err
@@ -109,6 +114,10 @@ func (l clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []b
 	for next := []cid.Cid{root.Cid.Cid}; len(next) > 0 && seen.Len() < linksBlocks &&
 		size < linksBytes; next = next[1:] {
 		if next[0].Type() == cid.Raw || !seen.Visit(next[0]) {
+			continue
+		}
+		if l.cold.IsColdLeaf(next[0]) {
+			lines = fmt.Appendln(lines, next[0])
 			continue
 		}
 		node, err := l.own.Get(ctx, next[0])

@@ -18,7 +18,7 @@ import (
 
 // withReadAhead serves the commands that walk DAGs on a copy of a node that reads ahead.
 func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handler, error) {
-	service := readahead.New(node.Blocks)
+	service := readahead.New(node.Blocks, ipfs.ColdReads(node))
 	node = ipfs.CopyNode(node)
 	allowed := ipfs.DenylistsOf(node).Blocks(service.Blocks)
 	node.DAG = boundSessions{merkledag.NewDAGService(allowed)}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
@@ -174,6 +175,10 @@ func (r *heldResponse) finish(body io.Reader, unacknowledged error) {
 		unacknowledged = errors.Join(unacknowledged, err)
 	}
 	late := r.Header().Get(fault.StreamError)
+	if cause := r.acks.failure(); late != "" && errors.Is(cause, packs.ErrCannotRead) {
+		late = cause.Error() // boxo drops the reason if it reads several blocks
+		r.Header().Set(fault.StreamError, late)
+	}
 	status := r.acks.refusal()
 	if status == 0 && r.proxied {
 		status = http.StatusInternalServerError

@@ -70,7 +70,7 @@ func New(o Options) (*API, error) {
 		return nil, err
 	}
 	blocks := newClusterBlocks(removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
-	links := newClusterLinks(blocks)
+	links := newClusterLinks(blocks, ipfs.ColdReads(o.Node))
 	nodes := newNodes(o, blocks, links)
 	var own, cluster, writing, members, listing http.Handler
 	for _, on := range []struct {

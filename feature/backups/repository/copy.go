@@ -2,6 +2,7 @@ package repository
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ipfs/go-cid"
@@ -17,6 +18,16 @@ const (
 	// packBuffers is the number of packs in memory. One is filled while the others are written.
 	packBuffers = 3
 )
+
+// Unreadable is the error of Backup.Block for a block that the cluster has and cannot read now. It
+// fails the backup, because a snapshot would list the content as incomplete.
+type Unreadable struct{ Err error }
+
+// Error implements error.
+func (e Unreadable) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e Unreadable) Unwrap() error { return e.Err }
 
 // copier writes the blocks missing from the destination into new packs.
 type copier struct {
@@ -166,6 +177,9 @@ func (c *copier) skipBlock(ctx context.Context, block cid.Cid, why error) ([]cid
 	_, saved, err := c.catalog.find(block)
 	if err != nil {
 		return nil, err
+	}
+	if !saved && errors.As(why, new(Unreadable)) {
+		return nil, why
 	}
 	if !saved && why != ErrBlockMissing {
 		c.memberUnreachable = true

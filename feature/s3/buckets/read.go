@@ -15,6 +15,7 @@ import (
 	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -22,6 +23,8 @@ const (
 	// readAhead is the number of leaves that are fetched together, after the first leaf that is
 	// missing locally.
 	readAhead = 8
+	// hintedLeaves is the number of leaves that are hinted ahead, from the first cold one on.
+	hintedLeaves = 8 << 20 / leafBytes
 	// fetchTimeout bounds the wait for one batch of up to readAhead leaves.
 	fetchTimeout = time.Minute
 )
@@ -31,12 +34,21 @@ type reader struct {
 	ctx        context.Context
 	end        context.CancelFunc
 	dag        ipld.NodeGetter
+	cold       *coldread.Reads
+	hinted     []leafPart // the next leaves, which precede those in todo
 	todo       []fileNode // a stack of the DAG nodes still to read; the next one is last
 	skip, left int64      // bytes to skip before the range; bytes left in the range
 	key        contentKey
 	ready      []leafRange
 	buffer     []byte // a pooled buffer for the current leaf, if it was read locally
 	remote     bool   // true once a leaf bypassed buffer, as one fetched from another peer does
+}
+
+// leafPart is a leaf, and the bounds of the requested bytes within it.
+type leafPart struct {
+	fileNode
+	from, to int64
+	cold     bool // it is cold, or was when it was hinted
 }
 
 // newReader returns a reader of concatenated files, which must share one encryption key or have
@@ -47,7 +59,7 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 	if err != nil {
 		return nil, fmt.Errorf("read an object in %s: %w", b.Name, err)
 	}
-	r := &reader{skip: from, left: length, key: key}
+	r := &reader{skip: from, left: length, key: key, cold: b.s.o.Cold}
 	for _, file := range slices.Backward(files) {
 		c, err := cid.Decode(file.Cid)
 		if err != nil {
@@ -67,7 +79,13 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 // come before the response begins. Fetched blocks are only cached, so even a peer with a full disk
 // can serve them.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
-	r, err := b.newReader(blocks.CacheOnly(ctx), from, length, c)
+	return b.OpenAnonymous(blocks.Identified(ctx), c, from, length)
+}
+
+// OpenAnonymous is Open for a visitor without a signature, whose small cold blocks are limited.
+func (b *Bucket) OpenAnonymous(ctx context.Context, c Content, from,
+	length int64) (io.ReadCloser, error) {
+	r, err := b.newReader(blocks.ForVisitor(ctx), from, length, c)
 	if err != nil {
 		return nil, err
 	}
@@ -92,9 +110,8 @@ func (r *reader) get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	return r.dag.Get(ctx, c)
 }
 
-// next returns the next leaf, and the bounds of the requested bytes within it. It reads only inner
-// nodes.
-func (r *reader) next() (leaf fileNode, from, to int64, err error) {
+// next returns the next leaf below the nodes in todo. It reads only inner nodes.
+func (r *reader) next() (leaf leafPart, err error) {
 	for len(r.todo) > 0 {
 		p := r.todo[len(r.todo)-1]
 		r.todo = r.todo[:len(r.todo)-1]
@@ -103,23 +120,23 @@ func (r *reader) next() (leaf fileNode, from, to int64, err error) {
 			continue
 		}
 		if p.cid.Type() == cid.Raw {
-			from, to = r.skip, min(p.size, r.skip+r.left)
+			from, to := r.skip, min(p.size, r.skip+r.left)
 			r.skip, r.left = 0, r.left-(to-from)
-			return p, from, to, nil
+			return leafPart{fileNode: p, from: from, to: to}, nil
 		}
 		node, err := r.get(r.ctx, p.cid)
 		if err != nil {
-			return p, 0, 0, errUnread(p.cid, err)
+			return leaf, errUnread(p.cid, err)
 		}
 		file, err := unixfs.ExtractFSNode(node)
 		if err != nil {
-			return p, 0, 0, errUnread(p.cid, err)
+			return leaf, errUnread(p.cid, err)
 		}
 		for i, link := range slices.Backward(node.Links()) {
 			r.todo = append(r.todo, fileNode{link.Cid, int64(file.BlockSize(i)), link.Size})
 		}
 	}
-	return leaf, 0, 0, io.ErrUnexpectedEOF
+	return leaf, io.ErrUnexpectedEOF
 }
 
 // fill loads the next bytes for Read, or returns io.EOF.
@@ -127,22 +144,44 @@ func (r *reader) fill() error {
 	if len(r.ready) > 0 {
 		return nil
 	}
-	if r.left == 0 {
+	if r.left == 0 && len(r.hinted) == 0 {
 		return io.EOF
 	}
-	if r.remote {
-		return r.fetchLeaves()
-	}
-	return r.readLeaf()
-}
-
-// readLeaf loads the next leaf. Local leaves pass through one buffer, which needs no allocation and
-// stays in the processor's cache.
-func (r *reader) readLeaf() error {
-	p, from, to, err := r.next()
-	if err != nil {
+	var p leafPart
+	var err error
+	if len(r.hinted) > 0 {
+		p, r.hinted = r.hinted[0], r.hinted[1:]
+	} else if p, err = r.next(); err != nil {
 		return err
 	}
+	switch p.cold = p.cold || r.cold.IsCold(p.cid); {
+	case p.cold:
+		if err := r.hintLeaves(); err != nil {
+			return err
+		}
+	case r.remote && len(r.hinted) == 0:
+		return r.fetchLeaves(p)
+	}
+	return r.readLeaf(p)
+}
+
+// hintLeaves lets the store fetch the cold ones among the next leaves.
+func (r *reader) hintLeaves() error {
+	for r.left > 0 && len(r.hinted) < hintedLeaves {
+		p, err := r.next()
+		if err != nil {
+			return err
+		}
+		p.cold = r.cold.IsCold(p.cid)
+		r.hinted = append(r.hinted, p)
+		r.cold.Hint(r.ctx, p.cid) // a small leaf may have to wait for its read
+	}
+	return nil
+}
+
+// readLeaf loads one leaf. Local leaves pass through one buffer, which needs no allocation and
+// stays in the processor's cache.
+func (r *reader) readLeaf(p leafPart) error {
 	if size := int(min(p.dagSize, 2*leafBytes)); len(r.buffer) < size {
 		pool.Put(r.buffer)
 		r.buffer = pool.Get(size)
@@ -152,25 +191,27 @@ func (r *reader) readLeaf() error {
 		return errUnread(p.cid, err)
 	}
 	data := leaf.RawData()
-	r.remote = len(data) == 0 || len(r.buffer) == 0 || &data[0] != &r.buffer[0]
-	return r.addReady(leaf, [2]int64{from, to})
+	r.remote = !p.cold && (len(data) == 0 || len(r.buffer) == 0 || &data[0] != &r.buffer[0])
+	return r.addReady(leaf, p)
 }
 
 // fetchLeaves fetches the next leaves together, up to readAhead of them.
-func (r *reader) fetchLeaves() error {
-	var cids []cid.Cid
-	var parts [][2]int64
+func (r *reader) fetchLeaves(first leafPart) error {
+	cids, parts := []cid.Cid{first.cid}, []leafPart{first}
 	for r.left > 0 && len(cids) < readAhead {
-		leaf, from, to, err := r.next()
+		leaf, err := r.next()
 		if err != nil {
 			return err
 		}
-		cids, parts = append(cids, leaf.cid), append(parts, [2]int64{from, to})
+		cids, parts = append(cids, leaf.cid), append(parts, leaf)
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
 	defer cancel()
 	for i, promise := range ipld.GetNodes(ctx, r.dag, cids) {
 		leaf, err := promise.Get(ctx)
+		if err != nil && ctx.Err() == nil { // boxo drops the reason if it fetches several blocks
+			leaf, err = r.dag.Get(ctx, cids[i])
+		}
 		if err != nil {
 			return errUnread(cids[i], err)
 		}
@@ -181,8 +222,8 @@ func (r *reader) fetchLeaves() error {
 	return nil
 }
 
-func (r *reader) addReady(leaf ipld.Node, part [2]int64) error {
-	p, err := r.key.rangeOf(leaf.RawData(), part[0], part[1])
+func (r *reader) addReady(leaf ipld.Node, part leafPart) error {
+	p, err := r.key.rangeOf(leaf.RawData(), part.from, part.to)
 	if err != nil {
 		return errUnread(leaf.Cid(), err)
 	}

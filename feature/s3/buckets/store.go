@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -33,6 +34,7 @@ type Options struct {
 	Pins      *pins.Pinset
 	Sites     *sites.Sites
 	DAG       ipld.NodeGetter                      // reads blocks from any member
+	Cold      *coldread.Reads                      // may be nil
 	Owner     func(account string) consensus.Owner // returns an account with its quota
 	Now       func() time.Time                     // the cluster's time, from all members' clocks
 	Documents Documents

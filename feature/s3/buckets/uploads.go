@@ -328,11 +328,11 @@ func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Conten
 	}
 	t := &fileBuilder{to: to}
 	for r.left > 0 {
-		leaf, _, _, err := r.next()
+		leaf, err := r.next()
 		if err != nil {
 			return Content{}, err
 		}
-		if err := t.add(ctx, 0, leaf); err != nil {
+		if err := t.add(ctx, 0, leaf.fileNode); err != nil {
 			return Content{}, err
 		}
 	}

@@ -83,7 +83,7 @@ func Send(w http.ResponseWriter, r *http.Request, b *buckets.Bucket, o buckets.O
 	}
 	content := io.ReadCloser(http.NoBody)
 	if r.Method == http.MethodGet {
-		content, err = b.Open(r.Context(), o.Content, from, length)
+		content, err = b.OpenAnonymous(r.Context(), o.Content, from, length)
 		if err != nil {
 			return httperr.With(http.StatusGatewayTimeout, err)
 		}

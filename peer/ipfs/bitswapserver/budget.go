@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/traffic"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
 const (
@@ -24,6 +25,7 @@ const (
 type Limit struct {
 	Meter    *traffic.Meter
 	IsMember func(peer.ID) bool // members are exempt
+	Cold     *coldread.Reads    // limits and hints the reads of cold blocks
 }
 
 func (l Limit) appliesTo(client peer.ID) bool { return l.Meter.Active() && !l.IsMember(client) }

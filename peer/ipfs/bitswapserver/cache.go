@@ -3,25 +3,29 @@ package bitswapserver
 import (
 	"container/list"
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/ipfs/boxo/blockstore"
 
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
 const (
 	// cacheBytes bounds the encoded messages of all clients.
 	cacheBytes = 56 << 20
-	// maxEncoders bounds the messages that are being encoded. Each takes up to twice 4 MiB.
+	// maxEncoders bounds the messages that are being encoded. Each takes up to twice 4 MiB. As
+	// many more may have cold blocks, so that a slow place delays no others.
 	maxEncoders = 8
 )
 
 // messageCache holds the messages that are being written. Senders copy one piece at a time, so any
 // message can be evicted, the least recently used first. It is encoded again if its client resumes.
 type messageCache struct {
-	store    blockstore.Blockstore
-	encoders chan struct{} // a semaphore
+	store                  blockstore.Blockstore
+	cold                   *coldread.Reads
+	encoders, coldEncoders chan struct{} // semaphores
 
 	mu      sync.Mutex
 	free    int       // bytes
@@ -34,8 +38,9 @@ type cachedMessage struct {
 	encoded []byte
 }
 
-func newMessageCache(store blockstore.Blockstore) *messageCache {
-	return &messageCache{store: store, encoders: make(chan struct{}, maxEncoders), free: cacheBytes,
+func newMessageCache(store blockstore.Blockstore, cold *coldread.Reads) *messageCache {
+	return &messageCache{store: store, cold: cold, free: cacheBytes,
+		encoders: make(chan struct{}, maxEncoders), coldEncoders: make(chan struct{}, maxEncoders),
 		entries: map[*outgoing]*list.Element{}}
 }
 
@@ -45,11 +50,15 @@ func (c *messageCache) appendPiece(ctx context.Context, buffer []byte, o *outgoi
 	offset int) ([]byte, error) {
 	encoded := c.get(o)
 	if encoded == nil {
-		err := syncs.Send(ctx, c.encoders, struct{}{})
+		encoders := c.encoders
+		if slices.ContainsFunc(o.replies, c.isCold) {
+			encoders = c.coldEncoders
+		}
+		err := syncs.Send(ctx, encoders, struct{}{})
 		if err != nil {
 			return nil, err
 		}
-		defer func() { <-c.encoders }()
+		defer func() { <-encoders }()
 		if encoded, err = o.encode(ctx, c.store); err != nil {
 			return nil, err
 		}
@@ -57,6 +66,8 @@ func (c *messageCache) appendPiece(ctx context.Context, buffer []byte, o *outgoi
 	}
 	return append(buffer, encoded[offset:min(offset+largeFrame, len(encoded))]...), nil
 }
+
+func (c *messageCache) isCold(r reply) bool { return r.kind == wholeBlock && c.cold.IsCold(r.cid) }
 
 func (c *messageCache) get(o *outgoing) []byte {
 	c.mu.Lock()

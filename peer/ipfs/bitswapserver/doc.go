@@ -4,7 +4,7 @@
 //
 // Promise: no client waits for another client's connection. A slow client is never dropped in
 // favour of others. Replies take at most 220 MiB (cacheBytes, maxEncoders, sharedPlaces and
-// frameSizer), and about 0.7 MiB more for each connection.
+// frameSizer), and about 0.7 MiB more for each connection. Cold blocks may take 64 MiB more.
 //
 // A Limit paces and counts the replies to all clients but members. Only the order of their turns
 // makes clients wait for each other then.

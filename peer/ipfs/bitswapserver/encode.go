@@ -56,7 +56,7 @@ func (o *outgoing) encode(ctx context.Context, store blockstore.Blockstore) ([]b
 }
 
 // readBlocks returns the data for each reply. Before the first encoding, it changes the reply for a
-// removed or damaged block to dontHave.
+// removed, damaged or unreadable block to dontHave.
 func (o *outgoing) readBlocks(ctx context.Context, store blockstore.Blockstore) ([][]byte, error) {
 	data := make([][]byte, len(o.replies))
 	var reads errgroup.Group

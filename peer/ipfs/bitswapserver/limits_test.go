@@ -21,7 +21,7 @@ func fillAndEmpty(t *testing.T, free *int) (total int) {
 	q := newQueue()
 	for i := range 2 * maxQueued {
 		c := blocks.NewBlock([]byte(strconv.Itoa(i))).Cid()
-		block := reply{c, 1 << 10, wholeBlock}
+		block := blockReply(c, 1<<10)
 		for _, r := range []reply{{cid: c, kind: have}, block, block, {cid: c, kind: have}} {
 			q.add(r, free)
 		}

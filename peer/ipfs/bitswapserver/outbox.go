@@ -42,7 +42,7 @@ type outbox struct {
 
 func newOutbox(ctx context.Context, h host.Host, store blockstore.Blockstore, l Limit) *outbox {
 	ctx, cancel := context.WithCancel(ctx)
-	return &outbox{host: h, messages: newMessageCache(store), lifetime: ctx, cancel: cancel,
+	return &outbox{host: h, messages: newMessageCache(store, l.Cold), lifetime: ctx, cancel: cancel,
 		budget: newBudget(l), queues: map[peer.ID]*queue{}, freePlaces: sharedPlaces}
 }
 
@@ -98,11 +98,26 @@ func (o *outbox) serve(client peer.ID, q *queue) {
 	for o.lifetime.Err() == nil && !o.removeIfEmpty(client, q) {
 		o.host.ConnManager().TagPeer(client, sendingTag, sendingWeight)
 		for d := o.awaitDelivery(s, q); d.replies != nil; d = o.awaitDelivery(s, q) {
+			o.hint(q)
 			o.deliver(s, q, d)
 		}
 		s.flow.End()
 		s.closeStream()
 		o.host.ConnManager().UntagPeer(client, sendingTag)
+	}
+}
+
+// hint starts the reads of the next cold blocks in a queue. A client gets one message at a time,
+// and so would wait for the place once for each large block.
+func (o *outbox) hint(q *queue) {
+	if !o.budget.Cold.Enabled() {
+		return
+	}
+	o.mu.Lock()
+	next := q.takeHints()
+	o.mu.Unlock()
+	for _, c := range next {
+		o.budget.Cold.Hint(o.lifetime, c)
 	}
 }
 

@@ -19,6 +19,8 @@ const (
 	sharedPlaces = 64 << 10
 	// batchBytes bounds a message with more than one reply.
 	batchBytes = 64 << 10
+	// hintedReplies is how far a queue is read ahead.
+	hintedReplies = 16
 	// replyOverhead is for the tags and lengths of a reply's fields.
 	replyOverhead = 8
 )
@@ -36,6 +38,11 @@ type reply struct {
 	cid       cid.Cid
 	blockSize int32 // of a wholeBlock
 	kind      replyKind
+	hinted    bool
+}
+
+func blockReply(c cid.Cid, size int) reply {
+	return reply{cid: c, blockSize: int32(size), kind: wholeBlock}
 }
 
 // size returns about how many bytes the reply takes in a message.
@@ -50,7 +57,7 @@ func repliesOf(m message.BitSwapMessage) []reply {
 		replies = append(replies, reply{cid: c, kind: have})
 	}
 	for _, b := range m.Blocks() {
-		replies = append(replies, reply{b.Cid(), int32(len(b.RawData())), wholeBlock})
+		replies = append(replies, blockReply(b.Cid(), len(b.RawData())))
 	}
 	return replies
 }
@@ -157,6 +164,19 @@ func (q *queue) takeBatch() []reply {
 	}
 	q.order = slices.Delete(q.order, 0, count)
 	return batch
+}
+
+// takeHints returns the blocks of the next replies that fill a message alone, each only once. The
+// smaller blocks of a message are read together anyway.
+func (q *queue) takeHints() (next []cid.Cid) {
+	for _, c := range q.order[:min(len(q.order), hintedReplies)] {
+		_, refused := q.refused[c]
+		if r := q.replies[c]; r.blockSize >= batchBytes && !r.hinted && !refused {
+			r.hinted = true
+			q.replies[c], next = r, append(next, c)
+		}
+	}
+	return next
 }
 
 // refuseBatch returns a message with dontHave for the replies that it has not yet refused. The

@@ -97,7 +97,7 @@ func (s *Server) queueExcess(from peer.ID, m message.BitSwapMessage,
 			continue
 		}
 		size, err := s.store.size(s.outbox.lifetime, want.Cid)
-		if err == nil && s.outbox.add(from, []reply{{want.Cid, int32(size), wholeBlock}}) == nil {
+		if err == nil && s.outbox.add(from, []reply{blockReply(want.Cid, size)}) == nil {
 			m.Remove(want.Cid)
 			excess--
 		}

@@ -23,7 +23,7 @@ type callOptions struct {
 
 	hasCodec, ifUnused                           bool
 	cacheOnly, reader, noWait, overshoot, copies bool
-	localOnly, cacheCold                         bool
+	localOnly, cacheCold, identified             bool
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
@@ -75,11 +75,6 @@ func AsCopies(ctx context.Context) context.Context {
 // WithoutCold marks reads that fail at once with packs.ErrCold if they need the cold place.
 func WithoutCold(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.localOnly = true })
-}
-
-// CacheCold marks the reads of visitors. The cold blocks that they need enter the cache.
-func CacheCold(ctx context.Context) context.Context {
-	return callopts.With(ctx, func(o *callOptions) { o.cacheCold = true })
 }
 
 // blockOf returns a block that is put with ctx.

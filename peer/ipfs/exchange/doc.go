@@ -6,7 +6,8 @@
 // member has is requested from the wider network after one round trip. Each block is checked
 // against its CID. A member that is down, slow or wrong costs a bounded time, once, and then is
 // skipped for a while. Members whose nodes are not connected use their fallback hosts. Only members
-// are served. A request for a single block that is too large to send fails with that reason.
+// are served. A request for a single block that is too large to send fails with that reason. So
+// does one for a block that a member has and cannot read; the wider network is not asked then.
 //
 // Other HTTP gateways are asked beside the wider network, if UseGateways names any. Each block goes
 // to the fastest of these sources, and to all of them if that one fails or is late.
@@ -17,5 +18,6 @@
 // Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, offer.go
 // the small blocks that are sent without a request, scratch.go the reuse of buffers,
 // fallbacksource.go the blocks of a restore, and gateways.go the other gateways. network.go has the
-// sessions of bitswap, and race.go and ranking.go choose among the outside sources.
+// sessions of bitswap, and race.go and ranking.go choose among the outside sources. cold.go and
+// servecold.go request and serve cold blocks.
 package exchange

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/internal/blockhash"
 	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
 // Exchange asks the nodes of members for blocks, and then the wider network's exchange for the
@@ -27,6 +28,7 @@ type Exchange struct {
 	idleSessions   *sessionPool
 	orphans        *orphanSweeper
 	blocks         blockstore.Blockstore
+	cold           *coldread.Reads
 	server         *server
 	sync           func(context.Context) error // see Options.SyncBlocks
 }
@@ -37,7 +39,7 @@ var _ exchange.SessionExchange = (*Exchange)(nil)
 // them. It owns bitswap. It has no members before Admit.
 func New(h host.Host, store blockstore.Blockstore, bitswap exchange.Interface,
 	o Options) *Exchange {
-	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks,
+	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks, cold: o.Cold,
 		members:        &members{host: h, known: make(map[peer.ID]member), reuseBuffers: o.ReuseBuffers},
 		sessionLimiter: newTokenBucket(sessionRate, sessionBurst),
 		wantLimiter:    newWantLimiter(), idleSessions: new(sessionPool)}

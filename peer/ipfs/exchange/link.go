@@ -55,6 +55,8 @@ type link struct {
 	member      peer.ID
 	proto       protocol.ID
 	idleTimeout time.Duration
+	cold        *link         // for the member's cold blocks; nil in that link itself
+	readTime    time.Duration // extends all timeouts of a link for cold blocks
 
 	inflight *semaphore.Weighted
 	size     atomic.Int64 // recent average size of a reply, which estimates the cost of a request
@@ -80,9 +82,14 @@ type failure struct {
 }
 
 func newLink(h host.Host, member peer.ID, idleTimeout time.Duration, proto protocol.ID) *link {
-	l := &link{host: h, member: member, proto: proto, idleTimeout: idleTimeout,
-		inflight: semaphore.NewWeighted(maxInflightBytes)}
+	plain := func() *link {
+		return &link{host: h, member: member, proto: proto, idleTimeout: idleTimeout,
+			inflight: semaphore.NewWeighted(maxInflightBytes)}
+	}
+	l := plain()
 	l.size.Store(256 << 10)
+	l.cold = plain()
+	l.cold.readTime = coldTimeout + 2*time.Second
 	return l
 }
 
@@ -114,7 +121,9 @@ func (l *link) noteGap(gap time.Duration) {
 }
 
 // withSlack extends a timeout according to the recent speed of the line.
-func (l *link) withSlack(d time.Duration) time.Duration { return d + time.Duration(l.slack.Load()) }
+func (l *link) withSlack(d time.Duration) time.Duration {
+	return d + l.readTime + time.Duration(l.slack.Load())
+}
 
 // timeout returns how long the member may be silent now.
 func (l *link) timeout() time.Duration { return l.withSlack(l.idleTimeout) }
@@ -132,11 +141,20 @@ func (l *link) markSlow(received int64) {
 // call sends a request when the limit on open requests allows it. Like await, it gives up on a
 // silent member. The channel gets one reply, which may be an error, and must have capacity for it.
 func (l *link) call(ctx context.Context, r request, to chan<- callResult) {
-	q := pendingCall{request: r, cost: minRequestCost, pooled: optionsOf(ctx).scratch != nil,
-		result: to}
+	var size int64
 	if r.kind == kindGet {
-		q.cost = min(max(l.size.Load(), minRequestCost), maxInflightBytes)
+		size = l.size.Load()
 	}
+	l.callCosting(ctx, r, size, to)
+}
+
+// costOf returns the share of maxInflightBytes for a reply of this size.
+func costOf(size int64) int64 { return min(max(size, minRequestCost), maxInflightBytes) }
+
+// callCosting is call with the expected size of the reply.
+func (l *link) callCosting(ctx context.Context, r request, size int64, to chan<- callResult) {
+	q := pendingCall{request: r, cost: costOf(size), pooled: optionsOf(ctx).scratch != nil,
+		result: to}
 	if err := l.acquire(ctx, q.cost); err != nil {
 		to <- callResult{from: l, err: err}
 		return

@@ -62,7 +62,9 @@ func (m member) link(ctx context.Context) *link {
 func (m member) each(f func(*link)) {
 	for _, r := range m.routes {
 		f(r.urgent)
+		f(r.urgent.cold)
 		f(r.bulk)
+		f(r.bulk.cold)
 		f(r.offers)
 	}
 }

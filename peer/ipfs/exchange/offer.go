@@ -59,7 +59,7 @@ func writeOffer(w *bufio.Writer, block blocks.Block) error {
 	if err := writeRequest(w, request{kindOffer, block.Cid()}); err != nil {
 		return err
 	}
-	return writeReply(w, reply{replyBlock, block.RawData()})
+	return writeReply(w, reply{kind: replyBlock, data: block.RawData()})
 }
 
 // readOffer reads and verifies the block that follows a request of kindOffer.
@@ -68,7 +68,7 @@ func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
 	if err != nil {
 		return nil, noEOF(err)
 	}
-	if len(a.data) > MaxOffer {
+	if a.kind != replyBlock || len(a.data) > MaxOffer {
 		return nil, fmt.Errorf("%w: an offer of %d bytes", errMalformed, len(a.data))
 	}
 	return verify(context.Background(), r.cid, a.data)

@@ -6,6 +6,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 
 	"github.com/underlay/underlay/internal/callopts"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
 // Options describe the store of an exchange.
@@ -14,6 +15,7 @@ type Options struct {
 	// ReuseBuffers enables [WithPooledBuffer]. The store must keep no reference to the data of a
 	// block.
 	ReuseBuffers bool
+	Cold         *coldread.Reads // may be nil
 }
 
 // callOptions travel in a context, because boxo's block service is between a caller and the

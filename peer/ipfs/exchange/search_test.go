@@ -129,7 +129,7 @@ func sendsSlowly(t *testing.T, block blocks.Block) func(network.Stream) {
 			if _, err := readRequest(in); err != nil || !syncs.Sleep(t.Context(), 4*idleTimeout) {
 				return
 			}
-			if errors.Join(writeReply(out, reply{replyBlock, block.RawData()}), out.Flush()) != nil {
+			if errors.Join(writeReply(out, reply{kind: replyBlock, data: block.RawData()}), out.Flush()) != nil {
 				return
 			}
 		}

@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 	block "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
 	pool "github.com/libp2p/go-buffer-pool"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -19,11 +21,12 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 const (
 	// maxStreams bounds the open streams of one member.
-	maxStreams = 6
+	maxStreams = 10
 	// writeTimeout bounds a blocked write. Then the stream is reset.
 	writeTimeout = time.Minute
 	bufferSize   = 64 << 10
@@ -32,13 +35,16 @@ const (
 )
 
 // server serves members from the node's own blocks, one request at a time on each stream. A block
-// is thus in memory only while it is sent, and a slow member slows only itself.
+// is thus in memory only while it is sent, and a slow member slows only itself. See serveCold for
+// the exception.
 type server struct {
 	blocks      blockstore.Blockstore
 	admits      func(peer.ID) bool
 	storeOffers func(context.Context, []block.Block) // stores offered blocks
 	ctx         context.Context                      // cancelled by close
 	cancel      context.CancelFunc
+	local       context.Context             // ctx, for reads that refuse cold blocks
+	coldReplies atomic.Pointer[func() bool] // see Exchange.UseColdReplies
 	running     syncs.Gate
 	syncing     atomic.Bool // offered blocks are being synced
 
@@ -51,6 +57,7 @@ func newServer(store blockstore.Blockstore, admits func(peer.ID) bool,
 	s := &server{blocks: store, admits: admits, storeOffers: keep,
 		open: make(map[peer.ID][]network.Stream)}
 	s.ctx, s.cancel = context.WithCancel(blocks.CacheOnly(context.Background()))
+	s.local = blocks.WithoutCold(s.ctx)
 	return s
 }
 
@@ -123,6 +130,8 @@ func (s *server) serve(stream network.Stream) error {
 		r, err := readRequest(in)
 		switch {
 		case err != nil:
+		case r.kind == kindGetCold:
+			return s.serveCold(stream, in, out, r)
 		case r.kind == kindOffer:
 			var b block.Block
 			b, err = readOffer(in, r)
@@ -143,30 +152,49 @@ func (s *server) serveRequest(stream network.Stream, out *bufio.Writer, r reques
 	if err != nil {
 		return err
 	}
+	return sendReply(stream, out, a)
+}
+
+func sendReply(stream network.Stream, out *bufio.Writer, a reply) error {
 	if err := stream.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
 	return writeReply(out, a)
 }
 
-// replyTo reads the block, into buffer if it fits. An unreadable block counts as absent, because
-// the member may get it elsewhere.
+// replyTo reads the block, into buffer if it fits.
 func (s *server) replyTo(r request, buffer []byte) (reply, error) {
 	if r.kind == kindHas {
 		has, err := s.blocks.Has(s.ctx, r.cid)
 		if has && err == nil {
 			return reply{kind: replyPresent}, nil
 		}
-		return reply{kind: replyAbsent}, s.ctx.Err()
+		return s.replyToFailure(cmp.Or(s.ctx.Err(), err))
 	}
-	block, err := s.blocks.Get(blocks.IntoBuffer(s.ctx, buffer), r.cid)
-	if errors.Is(err, context.Canceled) {
+	a, err := s.readBlock(blocks.IntoBuffer(s.local, buffer), r.cid)
+	if !errors.Is(err, packs.ErrCold) {
+		return a, err
+	}
+	if !s.mayReplyCold() {
+		return s.readBlock(blocks.IntoBuffer(s.ctx, buffer), r.cid)
+	}
+	size, err := s.blocks.GetSize(s.ctx, r.cid)
+	if err != nil {
+		return s.replyToFailure(err)
+	}
+	return reply{kind: replyCold, size: min(size, blocks.MaxSize)}, nil
+}
+
+// readBlock returns the reply with a block. It passes packs.ErrCold on.
+func (s *server) readBlock(ctx context.Context, c cid.Cid) (reply, error) {
+	block, err := s.blocks.Get(ctx, c)
+	if errors.Is(err, packs.ErrCold) {
 		return reply{}, err
 	}
 	if err != nil {
-		return reply{kind: replyAbsent}, nil
+		return s.replyToFailure(err)
 	}
-	if blocks.CheckSize(r.cid, len(block.RawData())) != nil {
+	if blocks.CheckSize(c, len(block.RawData())) != nil {
 		return reply{kind: replyTooLarge}, nil
 	}
 	return reply{kind: replyBlock, data: block.RawData()}, nil

@@ -30,11 +30,12 @@ const (
 // session fetches related blocks. It first asks the member that supplied the previous one.
 type session struct {
 	*Exchange
-	lifetime  context.Context // ends the session; nil: it serves a single call
-	preferred atomic.Pointer[link]
-	tooLarge  sync.Map                       // has the CIDs of the blocks that a member cannot send
-	outside   atomic.Pointer[networkSession] // nil until needed, as in most sessions
-	ranking   ranking
+	lifetime   context.Context // ends the session; nil: it serves a single call
+	preferred  atomic.Pointer[link]
+	tooLarge   sync.Map                       // has the CIDs of the blocks that a member cannot send
+	unreadable sync.Map                       // by CID, a member that has sent replyCannotRead
+	outside    atomic.Pointer[networkSession] // nil until needed, as in most sessions
+	ranking    ranking
 }
 
 // network returns the session's access to the wider network.
@@ -63,6 +64,9 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if _, ok := s.tooLarge.Load(c); ok { // the wider network has even lower limits
 		return nil, store.TooLargeError{Cid: c}
 	}
+	if err := s.checkReadable(ctx, c); err != nil {
+		return nil, err
+	}
 	ctx, rejoin := blockhash.LeaveGroup(ctx)
 	defer rejoin()
 	defer s.endCall()
@@ -78,11 +82,13 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 		defer s.endCall()
 		var searches sync.WaitGroup
 		defer searches.Wait()
-		for part := range slices.Chunk(cids, batchSize) {
+		for part := range slices.Chunk(s.withoutOwnCold(cids), batchSize) {
 			if ctx.Err() != nil {
 				return
 			}
-			if absent := s.fetch(ctx, part, s.fromCluster, out); len(absent) > 0 {
+			absent := slices.DeleteFunc(s.fetch(ctx, part, s.fromCluster, out),
+				func(c cid.Cid) bool { return s.checkReadable(ctx, c) != nil })
+			if len(absent) > 0 {
 				searches.Go(func() { s.searchAll(ctx, absent, out) })
 			}
 		}
@@ -233,15 +239,22 @@ func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 
 // accept returns the block of a reply, or nil if it has none.
 func (s *session) accept(ctx context.Context, c cid.Cid, r callResult) blocks.Block {
-	if r.kind == replyTooLarge {
+	sender := r.from
+	if r.kind == replyCold {
+		r, sender = s.fromCold(ctx, c, r), r.from.cold
+	}
+	switch {
+	case r.kind == replyTooLarge:
 		s.tooLarge.Store(c, true)
+	case r.kind == replyCannotRead && ctx.Err() == nil:
+		s.unreadable.Store(c, r.from.member)
 	}
 	if r.err != nil || r.kind != replyBlock {
 		return nil
 	}
 	block, err := verify(ctx, c, r.data)
 	if err != nil {
-		r.from.failStream(err)
+		sender.failStream(err)
 		return nil
 	}
 	if scratch := s.scratchOf(ctx); scratch != nil && len(r.data) >= minScratch {

@@ -16,10 +16,13 @@ func (x *Exchange) NewSource() *Source { return &Source{&session{Exchange: x}} }
 
 // Get returns the block, or nil if no member sends it. Then absent is the number of members that
 // report it missing, without edges. The others could not be asked. Errors come from ctx or the
-// fallback source.
+// fallback source, or are a packs.ErrCannotRead: a member has the block, and cannot read it.
 func (s *Source) Get(ctx context.Context, c cid.Cid) (block blocks.Block, absent int, err error) {
 	if block, absent, err = s.fromMembers(ctx, c); block == nil && err == nil {
 		block, err = s.session.fromFallbackSource(ctx, c)
+	}
+	if block == nil && err == nil {
+		err = s.session.checkReadable(ctx, c)
 	}
 	return block, absent, err
 }

@@ -16,7 +16,11 @@ import (
 // Protocol is a stream with requests in one direction and their replies, in order, in the other.
 //
 //	request: kind (1 byte), length of the CID (1 byte), CID
-//	reply:   kind (1 byte); for a block its length (4 bytes, big endian) and its content
+//	reply:   kind (1 byte); for a block its length (4 bytes, big endian) and its content;
+//	         for replyCold only the length
+//
+// A cold block is requested again on a stream of its own, whose requests are all of kindGetCold.
+// Other blocks thus never wait for the place.
 const Protocol protocol.ID = "/underlay/blocks/3"
 
 // offerProtocol is Protocol with offers. An offer is a request that is followed by its block, in
@@ -25,17 +29,20 @@ const offerProtocol protocol.ID = "/underlay/blocks/2"
 
 // Kinds of requests.
 const (
-	kindGet   = 1 // reply: replyAbsent, replyBlock or replyTooLarge
-	kindHas   = 2 // reply: replyAbsent or replyPresent
-	kindOffer = 3 // no reply
+	kindGet     = 1 // reply: any but replyPresent
+	kindHas     = 2 // reply: replyAbsent, replyPresent or replyCannotRead
+	kindOffer   = 3 // no reply
+	kindGetCold = 4 // reply: as to kindGet, but not replyCold
 )
 
 // Kinds of replies.
 const (
-	replyAbsent   = 0
-	replyPresent  = 1
-	replyBlock    = 2
-	replyTooLarge = 3 // a release before 0.4 has stored the block, or an adopted repository has it
+	replyAbsent     = 0
+	replyPresent    = 1
+	replyBlock      = 2
+	replyTooLarge   = 3 // a release before 0.4 has stored the block, or an adopted repository has it
+	replyCold       = 4 // the block is in the member's place
+	replyCannotRead = 5 // the member has the block, but its place fails
 )
 
 const maxCID = 128
@@ -68,7 +75,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 	}
 	kind := head[0]
 	length := int(head[1])
-	if kind < kindGet || kind > kindOffer || length == 0 || length > maxCID {
+	if kind < kindGet || kind > kindGetCold || length == 0 || length > maxCID {
 		return request{}, fmt.Errorf("%w: request of kind %d with a CID of %d bytes", errMalformed,
 			kind, length)
 	}
@@ -87,14 +94,15 @@ func readRequest(r *bufio.Reader) (request, error) {
 type reply struct {
 	kind byte
 	data []byte // only for replyBlock
+	size int    // only for replyCold
 }
 
 func writeReply(w *bufio.Writer, a reply) error {
-	if err := w.WriteByte(a.kind); err != nil || a.kind != replyBlock {
+	if err := w.WriteByte(a.kind); err != nil || a.kind != replyBlock && a.kind != replyCold {
 		return err
 	}
 	if _, err := w.Write(binary.BigEndian.AppendUint32(w.AvailableBuffer(),
-		uint32(len(a.data)))); err != nil {
+		uint32(max(len(a.data), a.size)))); err != nil {
 		return err
 	}
 	if len(a.data) > w.Size() { // so that neither side copies a part of it through its buffer
@@ -113,10 +121,11 @@ func readReply(r *bufio.Reader, to byte, pooled bool) (reply, error) {
 		return reply{}, err
 	}
 	switch {
-	case kind == replyAbsent, kind == replyPresent && to == kindHas,
-		kind == replyTooLarge && to == kindGet:
+	case kind == replyAbsent, kind == replyCannotRead, kind == replyPresent && to == kindHas,
+		kind == replyTooLarge && to != kindHas:
 		return reply{kind: kind}, nil
-	case kind != replyBlock || to != kindGet:
+	case kind == replyBlock && to != kindHas, kind == replyCold && to == kindGet:
+	default:
 		return reply{}, fmt.Errorf("%w: answer of kind %d to a request of kind %d",
 			errMalformed, kind, to)
 	}
@@ -127,6 +136,9 @@ func readReply(r *bufio.Reader, to byte, pooled bool) (reply, error) {
 	length := binary.BigEndian.Uint32(size[:])
 	if length > blocks.MaxSize {
 		return reply{}, fmt.Errorf("%w: a block of %d bytes", errMalformed, length)
+	}
+	if kind == replyCold {
+		return reply{kind: kind, size: int(length)}, nil
 	}
 	data := newBuffer(int(length), pooled)
 	if _, err := io.ReadFull(r, data); err != nil {

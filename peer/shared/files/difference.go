@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/loops"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 const (
@@ -76,7 +77,8 @@ func (d *dagDiff) descend(ctx context.Context) (below []cid.Cid, err error) {
 	}
 	for _, c := range d.nextRemoved {
 		links, err := d.old(ctx, c)
-		if err != nil && !ipld.IsNotFound(err) {
+		// Without the links of an old block, the difference only gets larger.
+		if err != nil && !ipld.IsNotFound(err) && !errors.Is(err, packs.ErrCannotRead) {
 			return nil, err
 		}
 		for _, l := range links {

@@ -111,7 +111,7 @@ func Open(o Options) (*Files, error) {
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
 		wake:   make(chan struct{}, 1),
-		blocks: &store{o.Node.Blockstore, members}}
+		blocks: &store{o.Node.Blockstore, members, ipfs.ColdReads(o.Node)}}
 	f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore())
 	if err != nil {
 		return nil, fmt.Errorf("read the root of the node's own files: %w", err)

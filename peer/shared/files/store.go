@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -11,8 +12,10 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	stored "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // errInconclusive reports a missing block that a peer may still have, because not all peers have
@@ -23,11 +26,12 @@ var errInconclusive = errors.New("not all peers could be asked for a block")
 type store struct {
 	blockstore.GCBlockstore
 	members *exchange.Exchange
+	cold    *coldread.Reads
 }
 
 // links returns the links of a local block.
 func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	if c.Type() == cid.Raw {
+	if c.Type() == cid.Raw || s.cold.IsColdLeaf(c) {
 		has, err := s.Has(ctx, c)
 		if err == nil && !has {
 			err = ipld.ErrNotFound{Cid: c}
@@ -74,6 +78,8 @@ func fetch(ctx context.Context, source *exchange.Source, quorum int,
 	c cid.Cid) (blocks.Block, error) {
 	block, absent, err := source.Get(ctx, c)
 	switch {
+	case errors.Is(err, packs.ErrCannotRead):
+		return nil, fmt.Errorf("%w: %w", errInconclusive, err)
 	case err != nil || block != nil:
 		return block, err
 	case absent+1 < quorum:
