@@ -167,7 +167,8 @@ func (s *Store) Measure(ctx context.Context, g Garbage,
 }
 
 // Free removes the garbage of the oldest packs of kept blocks, until the given bytes are free. It
-// returns the number of freed bytes.
+// returns the number of freed bytes. With a place it removes all garbage, because either the disk or
+// the place may be short, and each has its own packs.
 func (s *Store) Free(ctx context.Context, g Garbage, bytes int64) (freed int64, err error) {
 	s.mu.Lock()
 	err = s.rotate()
@@ -179,17 +180,25 @@ func (s *Store) Free(ctx context.Context, g Garbage, bytes int64) (freed int64, 
 	if err != nil {
 		return 0, fmt.Errorf("measure the unneeded blocks: %w", err)
 	}
+	held := s.Stats().Held()
 	if last := s.lastToSweep(u, bytes); u.Garbage > 0 {
 		err = s.sweep(ctx, g, func(at location) bool { return at.class == Kept && at.pack <= last }, nil)
 		if err != nil {
 			return 0, fmt.Errorf("remove the unneeded blocks: %w", err)
 		}
 	}
-	return s.Reclaim(ctx, SweptWaste)
+	freed, err = s.Reclaim(ctx, SweptWaste)
+	if s.cold != nil {
+		freed = max(freed, held-s.Stats().Held())
+	}
+	return freed, err
 }
 
 // lastToSweep returns the number of the pack up to which a sweep frees the given bytes.
 func (s *Store) lastToSweep(u GarbageSize, bytes int64) (last uint32) {
+	if s.cold != nil {
+		return math.MaxUint32
+	}
 	all := s.sealed(func(p *pack) bool { return p.class == Kept })
 	s.mu.Lock()
 	defer s.mu.Unlock()

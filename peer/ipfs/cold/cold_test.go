@@ -1,0 +1,130 @@
+package cold
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/storetest"
+)
+
+func placeIn(bucket *storetest.Store) *Place {
+	return New(Options{Place: "s3://" + storetest.Bucket + "/cold", Client: bucket.Client(),
+		S3: api.S3Access{Endpoint: "http://store.invalid", Key: storetest.Key, Secret: storetest.Secret}})
+}
+
+// storeIn returns a new store with one pack.
+func storeIn(t *testing.T, p *Place, owner Owner, pack []byte) (s *Store, name string) {
+	t.Helper()
+	s, err := p.Open(t.TempDir())
+	testkit.Must(t, err)
+	t.Cleanup(s.Close)
+	name = NewName()
+	testkit.Must(t, errors.Join(s.Renew(t.Context(), owner, false),
+		s.Upload(t.Context(), name, []byte("list"), pack)))
+	return s, name
+}
+
+func TestStoresAreListedAndRemovedOneByOne(t *testing.T) {
+	places := map[string]*Place{"directory": New(Options{Place: t.TempDir()})}
+	for _, provider := range storetest.Providers() {
+		places[provider.Name] = placeIn(storetest.New(provider))
+	}
+	for name, p := range places {
+		t.Run(name, func(t *testing.T) {
+			gone, _ := storeIn(t, p, Owner{"one", "a"}, []byte("pack"))
+			stays, pack := storeIn(t, p, Owner{"two", "b"}, []byte("content"))
+			testkit.Must(t, p.put(t.Context(), "backups/packs/other.car", nil))
+			if all, err := p.Stores(t.Context()); err != nil || len(all) != 2 {
+				t.Fatalf("%+v, %v", all, err)
+			}
+			testkit.Must(t, p.RemoveStore(t.Context(), gone.ID()))
+			all, err := p.Stores(t.Context())
+			if err != nil || len(all) != 1 || all[0].ID != stays.ID() || all[0].Packs != 1 ||
+				all[0].Owner != (Owner{"two", "b"}) || time.Since(all[0].LastToken) > time.Hour {
+				t.Fatalf("%+v, %v", all, err)
+			}
+			if data, err := stays.Read(t.Context(), Range{pack, 3, 4}); string(data) != "tent" {
+				t.Errorf("%q, %v", data, err)
+			}
+			for _, id := range []string{"", ".", "backups", stays.ID() + "/packs"} {
+				if p.RemoveStore(t.Context(), id) == nil {
+					t.Errorf("%q was removed", id)
+				}
+			}
+		})
+	}
+}
+
+func TestHintsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := storetest.New(storetest.AWS())
+		s, name := storeIn(t, placeIn(bucket), Owner{}, make([]byte, 2*maxAheadRanges))
+		var running atomic.Int64
+		proceed := make(chan struct{})
+		bucket.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+			if r.Header.Get("Range") != "bytes=0-0" {
+				running.Add(1)
+				<-proceed
+			}
+			return false
+		})
+		for i := range uint32(maxAheadRanges + 10) {
+			s.Hint(Range{name, 1 + i, 1})
+		}
+		synctest.Wait()
+		if running.Load() != maxAheadReads || len(s.ahead.fetches) != maxAheadRanges {
+			t.Errorf("%d requests for %d ranges", running.Load(), len(s.ahead.fetches))
+		}
+		if _, err := s.Read(t.Context(), Range{name, 0, 1}); err != nil {
+			t.Errorf("another reader: %v", err)
+		}
+		close(proceed)
+		time.Sleep(maxAheadAge)
+		if s.DropUnread(); s.ahead.bytes != 0 {
+			t.Errorf("%d unread bytes stay", s.ahead.bytes)
+		}
+	})
+}
+
+// hungFolder is a directory whose reads ignore their context, as the kernel does.
+type hungFolder struct {
+	folder.Direct
+	reads  *atomic.Int64
+	mended chan struct{}
+}
+
+func (f hungFolder) ReadAt(context.Context, string, []byte, int64) (int, error) {
+	f.reads.Add(1)
+	<-f.mended
+	return 0, os.ErrClosed
+}
+
+func TestAHungDirectoryBlocksOnlyItsReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(Options{Place: filepath.Join(t.TempDir(), "cold")})
+		s, name := storeIn(t, p, Owner{}, []byte("pack"))
+		hung := hungFolder{p.folder, new(atomic.Int64), make(chan struct{})}
+		p.folder = hung
+		defer close(hung.mended)
+		for range 2 * maxReads {
+			began := time.Now()
+			_, err := s.Read(t.Context(), Range{name, 0, 1})
+			if err == nil || errors.Is(err, context.DeadlineExceeded) || time.Since(began) != shortTimeout {
+				t.Fatalf("after %s: %v", time.Since(began), err)
+			}
+		}
+		if hung.reads.Load() != maxReads {
+			t.Errorf("%d threads hang", hung.reads.Load())
+		}
+	})
+}
