@@ -65,6 +65,36 @@ func TestStoresAreListedAndRemovedOneByOne(t *testing.T) {
 	}
 }
 
+func TestFailingRoundsDoNotHeapUpTokens(t *testing.T) {
+	for name, denied := range map[string]func(*http.Request) bool{
+		"write":  func(r *http.Request) bool { return r.Method == http.MethodPut },
+		"delete": func(r *http.Request) bool { return r.Method == http.MethodDelete },
+		"list":   func(r *http.Request) bool { return r.URL.Query().Has("list-type") },
+	} {
+		bucket := storetest.New(storetest.AWS())
+		s, _ := storeIn(t, placeIn(bucket), Owner{}, nil)
+		bucket.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			if denied(r) {
+				storetest.Refusal{Status: http.StatusForbidden, Code: "AccessDenied"}.Write(w)
+			}
+			return denied(r)
+		})
+		for range 10 {
+			if s.Renew(t.Context(), Owner{}, true) == nil {
+				t.Fatalf("a key that cannot %s has passed", name)
+			}
+		}
+		tokens := bucket.List("cold/" + s.path(tokenDir))
+		if len(tokens) > 2 || len(s.read().Own) > 2 || s.Rounds().Count > 0 {
+			t.Errorf("%s: %v, %+v", name, tokens, s.read())
+		}
+		bucket.Intercept(nil)
+		if err := s.Renew(t.Context(), Owner{}, true); err != nil || s.Rounds().OtherDisk {
+			t.Errorf("%s, afterwards: %v, %+v", name, err, s.read())
+		}
+	}
+}
+
 func TestHintsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bucket := storetest.New(storetest.AWS())

@@ -11,7 +11,7 @@ import (
 
 const (
 	// maxAheadBytes and maxAheadRanges bound the ranges that were hinted and not yet read.
-	maxAheadBytes, maxAheadRanges = 64 << 20, 2048
+	maxAheadBytes, maxAheadRanges = 64 << 20, 1024
 	// maxAheadReads leaves some of maxReads to the readers that wait for their first block.
 	maxAheadReads = maxReads - 8
 	// A range that nobody has read gives way to a new one after minAheadAge, and goes after

@@ -1,6 +1,7 @@
 package cold
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -84,6 +85,12 @@ func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
 	if err := s.mark(ctx, owner); err != nil {
 		return err
 	}
+	if own := s.read().Own; len(own) > 1 { // frequent retries must not heap up tokens
+		latest := own[len(own)-1]
+		if err := s.removeOwn(ctx, latest); err != nil && time.Since(timeOf(latest)).Abs() < time.Hour {
+			return err
+		}
+	}
 	// The disk learns of the token first, or it would be foreign after a crash.
 	token := strconv.FormatInt(time.Now().Unix(), 10) + "-" + randomHex(idBytes)
 	if err := s.change(func(st *state) { st.Own = append(st.Own, token) }); err != nil {
@@ -95,7 +102,7 @@ func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
 	}
 	found, err := s.tokens(ctx)
 	if err != nil {
-		return errors.Join(writeErr, err)
+		return cmp.Or(writeErr, err)
 	}
 	return errors.Join(writeErr, s.change(func(st *state) {
 		foreign := without(found, st.Own)
@@ -116,24 +123,29 @@ func (s *Store) removeOwn(ctx context.Context, latest string) error {
 	if len(earlier) == 0 {
 		earlier = []string{"none"} // to find out whether the key may delete
 	}
-	return s.removeTokens(ctx, earlier)
+	removed, err := s.removeTokens(ctx, earlier)
+	if len(removed) == 0 {
+		return err
+	}
+	return errors.Join(err, s.change(func(st *state) { st.Own = without(st.Own, removed) }))
 }
 
-// removeTokens removes tokens, oldest first.
-func (s *Store) removeTokens(ctx context.Context, tokens []string) error {
-	for _, token := range tokens {
+// removeTokens removes tokens up to the first that is locked, and returns the removed ones.
+func (s *Store) removeTokens(ctx context.Context, tokens []string) ([]string, error) {
+	for i, token := range tokens {
 		if err := s.place.remove(ctx, s.path(tokenDir, token)); errors.Is(err, folder.ErrLocked) {
-			return nil
+			return tokens[:i], nil
 		} else if err != nil {
-			return err
+			return tokens[:i], err
 		}
 	}
-	return nil
+	return tokens, nil
 }
 
 // RemoveForeign removes the tokens of other disks, once these have been quiet for long enough.
 func (s *Store) RemoveForeign(ctx context.Context) error {
-	return s.removeTokens(ctx, s.read().Foreign)
+	_, err := s.removeTokens(ctx, s.read().Foreign)
+	return err
 }
 
 // mark writes the store's marker, unless it is there and current.
