@@ -10,8 +10,15 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
-// ColdReads returns what the readers of a node or of its copy need for cold blocks.
-func ColdReads(n *core.IpfsNode) *coldread.Reads { return n.Repo.(nodeRepo).cold }
+// ColdReads returns what the readers of a node or of its copy need for cold blocks. The exchange has
+// it, because a copy may have another repository.
+func ColdReads(n *core.IpfsNode) *coldread.Reads {
+	members, err := Members(n)
+	if err != nil {
+		return nil
+	}
+	return members.ColdReads()
+}
 
 // withColdReads returns the repository with the reads of its cold blocks. A peer without any needs
 // them too, for those of the members.

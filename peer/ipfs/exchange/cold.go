@@ -8,12 +8,16 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // UseColdReplies lets the exchange send replyCold and replyCannotRead while allowed returns true.
 // Members of release 0.7 do not know them.
 func (x *Exchange) UseColdReplies(allowed func() bool) { x.server.coldReplies.Store(&allowed) }
+
+// ColdReads returns Options.Cold.
+func (x *Exchange) ColdReads() *coldread.Reads { return x.cold }
 
 // FromMembers returns a block if a member sends it, or nil. It stores nothing.
 func (x *Exchange) FromMembers(ctx context.Context, c cid.Cid) blocks.Block {
