@@ -103,6 +103,7 @@ gateway:
   purge_token_file: ssm:token
   denylists: ["https://user:`+ownSecret+`@lists.example.org/a.deny"]
 backup: {s3_key: id, s3_secret: `+ownSecret+`, every: 2h}
+storage: {cold: "s3://cold/prod", s3_key: id, s3_secret: `+ownSecret+`}
 cluster.tags: {rack: one}
 ipfs: {Pubsub.Enabled: true}
 `))
@@ -124,6 +125,9 @@ ipfs: {Pubsub.Enabled: true}
 		ownSecret + " s3://saved/prod 2h0m0s map[rack:one zone:eu-central-1a] map[Enabled:true] 2]"
 	if fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
+	}
+	if s := c.Storage; s.Cold != "s3://cold/prod" || s.S3Secret != ownSecret {
+		t.Errorf("the place of the cold packs has not arrived: %+v", s)
 	}
 	for _, private := range []string{file, g.PurgeTokenFile} {
 		if info, err := os.Stat(private); err != nil || info.Mode().Perm() != 0o600 {

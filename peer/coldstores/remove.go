@@ -115,10 +115,11 @@ func checkStore(store api.ColdStore, force bool, now time.Time) error {
 	case force:
 		return nil
 	case store.State == api.StoreUnknown:
-		return httperr.NeedsForce(errors.New("it does not name its cluster"))
+		return httperr.NeedsForce(
+			errors.New("it does not name its cluster; use --force if it is of this one"))
 	case now.Sub(store.Active) < quietPeriod:
 		return httperr.NeedsForce(fmt.Errorf("a peer used it %s, and that peer or a snapshot of its "+
-			"disk may still need it; wait until it has been unused for eight days",
+			"disk may still need it; wait until it has been unused for eight days, or use --force",
 			human.Ago(store.Active, now)))
 	}
 	return nil

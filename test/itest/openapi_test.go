@@ -157,6 +157,8 @@ func TestOpenAPI(t *testing.T) {
 		{"alive", http.MethodGet, "/healthz", "", 200},
 		{"ready", http.MethodGet, "/readyz", "", 200},
 		{"traffic", http.MethodGet, "/traffic", "", 200},
+		{"coldStores", http.MethodGet, "/cold", "", 200},
+		{"removeColdStore", http.MethodDelete, "/cold/0123?force=perhaps", "", 400},
 		{"overview", http.MethodGet, "/overview", "", 200},
 		{"rotateSecret", http.MethodPost, "/secret", secret, 200},
 		{"rotateSecret", http.MethodPost, "/secret", secret, 409},

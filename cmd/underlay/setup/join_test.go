@@ -126,6 +126,17 @@ func TestTicketOpensNothingThatTheMemberGuards(t *testing.T) {
 	}
 }
 
+// The key of a bucket may be in a file that only root reads, which a new host's settings are not.
+func TestTicketNamesTheColdPlaceAsLeftOut(t *testing.T) {
+	c := newMember(t, "").settings()
+	c.Storage.Cold, c.Storage.S3Key, c.Storage.S3Secret = "s3://bucket/cold", "id", "secret"
+	one, left, err := newTicket(c, newSecret())
+	if err != nil || strings.Contains(one.Settings, "storage") {
+		t.Errorf("%v\n%s", err, one.Settings)
+	}
+	says(t, strings.Join(left, " "), "storage.cold storage.s3_key storage.s3_secret")
+}
+
 func TestJoinAfterLosingOnlyTheSettings(t *testing.T) {
 	member, m := newMember(t, ""), newMachine(t, "")
 	m.hasRun(member.secret())
