@@ -62,12 +62,15 @@ func placeAlerts(p api.PeerOverview) (all []api.Alert) {
 	room := fmt.Sprintf("Its disk has room for %s.", human.Size(c.DiskMax-min(c.DiskUsed, c.DiskMax)))
 	switch {
 	case c.Failure != "" && len(all) == 0 && !c.Expires:
-		all = append(all, alert(p, false, fmt.Sprintf("%s cannot use %s: %s. %s", p.Label(), c.Place,
-			c.Failure, room), ""))
+		text := fmt.Sprintf("The cold packs of %s have a problem: %s.", p.Label(), c.Failure)
+		if p.Space() != p.Disk { // a failed deletion does not stop the uploads
+			text += " " + room
+		}
+		all = append(all, alert(p, false, text, ""))
 	case c.Failure == "" && c.Doubt == "" && c.Waiting > c.DiskMax/2:
 		all = append(all, alert(p, false, fmt.Sprintf("%s has %s to upload to %s. %s", p.Label(),
 			human.Size(c.Waiting), c.Place, room),
-			"Writes wait for the uploads when the disk is full. If this lasts, check the line to the place."))
+			"Writes wait for the uploads when the disk is full. If this lasts, check the network."))
 	}
 	return all
 }

@@ -17,7 +17,7 @@ func healthy() api.Overview {
 	for _, name := range []string{"a", "b", "c"} {
 		o.Peers = append(o.Peers, api.PeerOverview{Vitals: api.Vitals{ID: name, Name: name,
 			Cold: &api.ColdVitals{Store: strings.ToUpper(name), Place: "s3://bucket/p",
-				DiskUsed: 50 << 20, DiskMax: 100 << 20}}})
+				Max: 1 << 40, DiskUsed: 50 << 20, DiskMax: 100 << 20}}})
 	}
 	return o
 }

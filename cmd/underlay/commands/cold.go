@@ -75,6 +75,7 @@ func (p peerOverview) spaceCells(cold bool) []string {
 	case p.Cold == nil:
 		return []string{all, "-", "-"}
 	}
-	return []string{of(p.Cold.DiskUsed, p.Cold.DiskMax), of(p.Cold.Bytes, p.Cold.Max),
-		human.Size(p.Cold.Waiting)}
+	c := p.Cold
+	return []string{of(c.DiskUsed, c.DiskMax), of(c.Bytes-min(c.Bytes, c.Retired), c.Max),
+		human.Size(c.Waiting)}
 }
