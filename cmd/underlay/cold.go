@@ -89,3 +89,16 @@ func (d *daemon) openColdStores() {
 		d.meter.WatchCold(o.Place, d.cold.Unused)
 	}
 }
+
+// checkColdRoom fails while this peer's room is only that of its disk. A new mirror would keep that
+// as its limit.
+func (d *daemon) checkColdRoom(ctx context.Context) error {
+	if d.conf.Storage.Cold == "" {
+		return nil
+	}
+	o, err := d.overview.Overview(ctx)
+	if own, _ := o.Peer(o.Asked); err == nil && own.Space() != own.Disk {
+		return errors.New("its limit depends on storage.cold, which takes no uploads yet")
+	}
+	return err
+}

@@ -144,6 +144,9 @@ func (d *daemon) applyMirrorSettings(ctx context.Context, last *volunteerState) 
 	missing := httperr.Status(err) == http.StatusNotFound
 	switch {
 	case missing:
+		if err := d.checkColdRoom(ctx); err != nil {
+			return err
+		}
 	case err != nil:
 		return err
 	case m.State == api.MirrorRemoving:

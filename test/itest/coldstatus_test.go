@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,14 @@ const coldStoryDisk = 12 << 20
 
 func coldStoryEnv() []string {
 	return []string{"UNDERLAY_TEST_COLD_ROUND=30s", "UNDERLAY_TEST_COLD_PACK_SIZE=1MiB"}
+}
+
+func (p *Peer) hasMetric(pattern string) error {
+	text, err := p.impatient(TimeLimit(3*time.Second)).Do(http.MethodGet, p.API+"/metrics")
+	if !regexp.MustCompile(pattern).Match(text) {
+		return fmt.Errorf("the metrics of %s lack %s: %v", p.Name, pattern, err)
+	}
+	return nil
 }
 
 // coldOf waits until the first peer's overview has a report of p that passes a check.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -214,14 +213,6 @@ func (p *Peer) hasReadiness(want int) error {
 				return fmt.Errorf("%s of %s: %d %s, %v", server+path, p.Name, status, body, err)
 			}
 		}
-	}
-	return nil
-}
-
-func (p *Peer) hasMetric(pattern string) error {
-	text, err := p.impatient(TimeLimit(3*time.Second)).Do(http.MethodGet, p.API+"/metrics")
-	if !regexp.MustCompile(pattern).Match(text) {
-		return fmt.Errorf("the metrics of %s lack %s: %v", p.Name, pattern, err)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (m *Meter) WatchCold(place *cold.Place, unused func() []string) {
 				"Total time of the requests to that place, by kind.", "kind", kind)
 		}
 		to.gauge("underlay_cold_unused_stores", float64(len(unused())),
-			"Stores of this cluster that no member uses. All peers report the same number.")
+			"Stores of this cluster that no member uses, as of the last search.")
 	}))
 }
 
