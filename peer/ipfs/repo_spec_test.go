@@ -20,7 +20,8 @@ func TestColdSpecSurvives(t *testing.T) {
 	for _, text := range []string{coldSpec, strings.Replace(coldSpec, "cold", "bold", 1)} {
 		testkit.Must(t, os.WriteFile(file, []byte(text), 0o600))
 		node = openNode(t, dir)
-		if got := testkit.ReadFile(t, file); got != coldSpec || !stored(t, node, tr.root.Cid())[0] {
+		got := string(testkit.ReadFile(t, file))
+		if got != coldSpec || !stored(t, node, tr.root.Cid())[0] {
 			t.Errorf("a start has turned %s into %s, or has lost a block", text, got)
 		}
 		closeNode(t, node)

@@ -217,7 +217,7 @@ func digestsBelow(t *testing.T, dir string) map[string]uint32 {
 	sums := make(map[string]uint32)
 	testkit.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
-			sums[path] = crc32.ChecksumIEEE([]byte(testkit.ReadFile(t, path)))
+			sums[path] = crc32.ChecksumIEEE(testkit.ReadFile(t, path))
 		}
 		return err
 	}))
