@@ -27,6 +27,16 @@ func (p *Peer) DropUnwanted(ctx context.Context) error {
 	return p.reconciler.DropUnwanted(ctx)
 }
 
+// hasFetchedAll reports whether this peer has all blocks of its pins and files that a member has.
+// Until then, a block that seems unreferenced may only lack the blocks above it.
+func (p *Peer) hasFetchedAll(ctx context.Context) bool {
+	if p.consensus.Barrier(ctx) != nil || !p.reconciler.HasFetchedAll() {
+		return false
+	}
+	whole, _ := p.files.IsComplete(ctx) // the caller asks again
+	return whole || p.opts.Edge
+}
+
 // Removals returns a counter that increases after a collection or a command has removed blocks from
 // this peer. Caches must then drop their copies of those blocks.
 func (p *Peer) Removals() uint64 { return p.collections.removals.Load() }

@@ -321,7 +321,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
 		Alive: p.members.Contacts.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
-		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree,
+		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree, Doubt: p.localPins.Doubt,
 		Logger: p.logger, OnStep: p.opts.OnFilesStep,
 	})
 	if err != nil {

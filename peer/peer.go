@@ -138,7 +138,8 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error {
 		return p.maintainer.Serve(ctx,
 			ipfs.MaintenanceHooks{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
-				CheckFiles: p.files.Check, Cold: p.coldHooks(),
+				CheckFiles: p.files.Check, Cold: p.coldHooks(), AfterDoubt: p.reconciler.RetryUnreadable,
+				HasFetchedAll: p.hasFetchedAll, NoteRemoval: p.NoteRemoval,
 				EndPausedUploads: func(ctx context.Context) bool {
 					return p.opts.EndPausedUploads != nil && p.opts.EndPausedUploads(ctx)
 				},

@@ -1,7 +1,9 @@
 package peer
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -21,6 +23,7 @@ import (
 // one check thus sees both removals, and relies on the copies of neither member.
 type removals struct {
 	running  *link.Method[struct{}, []peer.ID]
+	listCold *link.Method[struct{}, struct{}]
 	hasFiles *link.Method[struct{}, bool]
 	withdraw *link.Method[struct{}, time.Duration]
 
@@ -37,6 +40,13 @@ func (p *Peer) openRemovals(context.Context) error {
 			}
 			return r.list(), nil
 		})
+	r.listCold = link.NewMethod(p, "/node/cold/list", listColdTimeout,
+		func(ctx context.Context, _ struct{}) (struct{}, error) {
+			if p.disks.Err() != nil { // a sick peer confirms no copy
+				return struct{}{}, nil
+			}
+			return struct{}{}, p.maintainer.FindAbsent(ctx)
+		})
 	r.hasFiles = link.NewMethod(p, "/node/files/whole", link.CallTimeout,
 		func(ctx context.Context, _ struct{}) (bool, error) {
 			if err := p.disks.Err(); err != nil {
@@ -47,6 +57,9 @@ func (p *Peer) openRemovals(context.Context) error {
 	r.withdraw = link.NewMethod(p, "/node/withdraw", link.CallTimeout, p.withdraw)
 	return nil
 }
+
+// listColdTimeout bounds the listing of a member's cold packs, which may take hundreds of requests.
+const listColdTimeout = 3 * time.Minute
 
 // removalTimeout is how long a drained peer waits for its removal once Tuning.DrainDelay has
 // passed. Its health checks fail meanwhile, and pass again if it is still a member afterwards.
@@ -143,6 +156,9 @@ func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
 			name = reply.Label()
 		}
 	}
+	if err := p.listColdOfOthers(ctx, replies, leaving); err != nil {
+		return err
+	}
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return err
 	}
@@ -161,6 +177,23 @@ func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
 			human.Plural(last.Count, "pin"), name, last.Example)
 	}
 	return p.checkFilesElsewhere(ctx, name, leaving)
+}
+
+// listColdOfOthers makes the members that stay look for their cold packs. It skips those that have
+// not replied just before.
+func (p *Peer) listColdOfOthers(ctx context.Context, members []link.Reply[[]peer.ID],
+	leaving []peer.ID) error {
+	return cmp.Or(syncs.Parallel(members, func(m link.Reply[[]peer.ID]) error {
+		if m.Err != nil || slices.Contains(leaving, m.ID) {
+			return nil
+		}
+		_, err := p.removals.listCold.Call(ctx, m.ID, struct{}{})
+		if err == nil || errors.Is(err, link.ErrUnknownMethod) { // release 0.7 has no cold packs
+			return nil
+		}
+		return refuseRemoval("cannot tell whether %s still has its cold copies: %w; try again",
+			m.Label(), err)
+	})...)
 }
 
 // checkFilesElsewhere returns nil if a member that stays has the cluster's files.

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/packs"
@@ -17,8 +18,8 @@ import (
 
 // This file looks up the blocks of pins after a loss. That needs neither a leader nor other nodes.
 
-// checkCopies leaves no copy unchecked, and then unlocks the cache. See MaintenanceHooks for
-// checkFiles.
+// checkCopies leaves no copy unchecked, unless the place is in doubt, and then unlocks the cache.
+// See MaintenanceHooks for checkFiles.
 func (m *packMaintainer) checkCopies(ctx context.Context,
 	checkFiles func(context.Context) error) error {
 	losses := m.store.Losses()
@@ -31,29 +32,57 @@ func (m *packMaintainer) checkCopies(ctx context.Context,
 	}
 	// Lookups fail while the packs are unreachable. The end of that time counts as a loss.
 	if ctx.Err() == nil && m.store.Reachable() == nil && m.store.Losses().Unlisted == losses.Unlisted {
-		_, partial := m.pins.proofs.summary()
-		m.store.MarkChecked(losses, partial == 0 && err == nil)
+		checked, partial := m.pins.proofs.summary()
+		m.store.MarkChecked(losses, checked == losses && partial == 0 && err == nil)
 	}
 	return err
+}
+
+// checkWhenDue is checkCopies for its loop. It reports the end of a doubt.
+func (m *packMaintainer) checkWhenDue(ctx context.Context, u MaintenanceHooks) error {
+	doubt := m.pins.Doubt()
+	if doubt != nil && m.doubt.unread {
+		loops.Of(ctx).Skip() // the walk would only get as far again
+		return nil
+	}
+	err := m.checkCopies(ctx, u.CheckFiles)
+	if doubt == nil && m.doubt.seen {
+		u.AfterDoubt()
+	}
+	m.doubt = doubtState{seen: doubt != nil, unread: errors.Is(err, packs.ErrCannotRead)}
+	return err
+}
+
+// doubtState is what the last call of checkWhenDue has found.
+type doubtState struct {
+	seen   bool // the place was in doubt
+	unread bool // a block with links was only in the place, which did not send it
 }
 
 // errRepaired ends a check of all pins, because all lost blocks are stored again.
 var errRepaired = errors.New("no block is missing any more")
 
-// checkAll looks up the blocks of all pins, unless it has done so after the same losses.
+// checkAll looks up the blocks of all pins, unless it has done so after the same losses. While the
+// place is in doubt it proves no pin, and only looks for unlisted losses. The end of the doubt then
+// needs no walk.
 func (p *LocalPins) checkAll(ctx context.Context, losses packs.Losses) error {
 	checked, _ := p.proofs.summary()
-	if checked == losses {
+	walked := p.proofs.hasWalked(losses)
+	if checked == losses || walked && p.Doubt() != nil {
 		return nil
 	}
-	repaired := func() bool { return checked.Unlisted == losses.Unlisted && p.store.Intact() }
+	repaired := func() bool { return walked && p.store.Intact() }
 	if err := p.findPartial(ctx, repaired, func(cid.Cid) {}); err != nil {
 		return err
 	}
 	if err := p.SyncBlocks(ctx); err != nil { // the repaired and the formerly cached blocks
 		return err
 	}
-	p.proofs.setAll(losses)
+	if p.Doubt() != nil {
+		p.proofs.setWalked(losses)
+	} else {
+		p.proofs.setAll(losses)
+	}
 	return nil
 }
 
@@ -105,11 +134,16 @@ func failsAllLookups(err error) bool {
 		errors.Is(err, syscall.ENFILE)
 }
 
-// HasTree reports whether all blocks at and below a root are on the disk. It is for content without
-// a local pin, and remembers nothing.
-func (p *LocalPins) HasTree(ctx context.Context, root cid.Cid) bool {
+// HasTree reports whether all blocks at and below a root are stored, be it in a place that is in
+// Doubt. It is for content without a local pin, and remembers nothing. An error says nothing about
+// the blocks.
+func (p *LocalPins) HasTree(ctx context.Context, root cid.Cid) (bool, error) {
 	check := storedCheck{LocalPins: p, index: newIndexView(p.store)}
-	return check.run(ctx, root, false) == nil && p.SyncBlocks(ctx) == nil
+	err := check.run(ctx, root, false)
+	if ctx.Err() != nil || failsAllLookups(err) {
+		return false, cmp.Or(ctx.Err(), err)
+	}
+	return err == nil && p.SyncBlocks(ctx) == nil, nil
 }
 
 // storedCheck looks up the blocks below some roots.
@@ -119,11 +153,16 @@ type storedCheck struct {
 	// memory.
 	index *indexView
 	whole *dags.Visits // the roots of complete subtrees, which it skips; may be nil
+
+	// A cold block in doubt counts as stored, and doubted gets its error. With endsAtDoubt, run returns
+	// that error instead, unless it has missed a block before.
+	endsAtDoubt bool
+	doubted     error
 }
 
 // run returns nil if all blocks of a pin are stored. It takes them out of the cache, and so goes on
 // after a missing one.
-func (p storedCheck) run(ctx context.Context, root cid.Cid, direct bool) error {
+func (p *storedCheck) run(ctx context.Context, root cid.Cid, direct bool) error {
 	ctx = blocks.CacheOnly(ctx) // so that a lookup does not mark the block as used
 	seen := p.newVisits()
 	defer seen.Close()
@@ -138,6 +177,9 @@ func (p storedCheck) run(ctx context.Context, root cid.Cid, direct bool) error {
 	}
 	err := dags.Walk(ctx, root, unknown, func(c cid.Cid) ([]cid.Cid, error) {
 		links, err := p.storedLinks(ctx, c, direct)
+		if p.endsAtDoubt && p.doubted != nil && missed == nil {
+			return nil, p.doubted
+		}
 		if missed = cmp.Or(missed, err); len(links) == 0 {
 			return nil, nil
 		}
@@ -152,8 +194,11 @@ func (p storedCheck) run(ctx context.Context, root cid.Cid, direct bool) error {
 
 // storedLinks keeps a stored block, and returns its links unless direct is set. It reads no known
 // leaf.
-func (p storedCheck) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]cid.Cid, error) {
+func (p *storedCheck) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([]cid.Cid, error) {
 	leaf, err := p.keep(ctx, c)
+	if errors.Is(err, packs.ErrCannotRead) {
+		p.doubted, err = err, nil
+	}
 	if errors.Is(err, packs.ErrNotFound) { // it may be inline, adopted, or in another format
 		_, err = p.node.Blockstore.GetSize(ctx, c)
 	}
@@ -167,7 +212,7 @@ func (p storedCheck) storedLinks(ctx context.Context, c cid.Cid, direct bool) ([
 	return dags.Links(node), p.store.NoteLeaf(c.Hash(), node.RawData())
 }
 
-func (p storedCheck) keep(ctx context.Context, c cid.Cid) (leaf bool, err error) {
+func (p *storedCheck) keep(ctx context.Context, c cid.Cid) (leaf bool, err error) {
 	if p.index == nil {
 		return p.store.Keep(c.Hash())
 	}

@@ -153,8 +153,12 @@ func (cl *collector) mark(ctx context.Context, r gcRound) (w *walk, g packs.Garb
 
 // measure measures the garbage that a sweep has left.
 func (m *packMaintainer) measure(ctx context.Context, g packs.Garbage) error {
-	found := newBlockSet()
-	left, err := m.store.Measure(ctx, g, found.add)
+	found, count := newBlockSet(), 0
+	left, err := m.store.Measure(ctx, g, func(hash multihash.Multihash) {
+		if count++; count <= maxFoundBlocks {
+			found.add(hash)
+		}
+	})
 	if err != nil {
 		return fmt.Errorf("measure the unreferenced blocks: %w", err)
 	}
@@ -165,7 +169,7 @@ func (m *packMaintainer) measure(ctx context.Context, g packs.Garbage) error {
 // recordWalk stores the result of a walk. recent is the bytes that only running requests protect.
 func (m *packMaintainer) recordWalk(found foundGarbage, recent int64) {
 	m.garbage.endWalk(found)
-	m.garbage.kept.Store(m.store.Stats().Kept - recent)
+	m.garbage.kept.Store(m.store.Stats().Held() - recent)
 }
 
 // removeReleasedAndSweep removes the released copies, and then calls sweep with the other garbage.

@@ -32,6 +32,7 @@ func (*customStore) SnapshotIndex(context.Context) (*packs.IndexSnapshot, error)
 func (*customStore) Losses() packs.Losses                          { return packs.Losses{} }
 func (*customStore) Intact() bool                                  { return true }
 func (*customStore) MarkMissing(uint64, multihash.Multihash) error { return nil }
+func (*customStore) doubt() error                                  { return nil }
 func (*customStore) mayMissBlocks() (bool, error)                  { return false, nil }
 
 func (s *customStore) Generation() uint32                     { return s.generation.Load() }
@@ -90,6 +91,7 @@ func (*customMaintainer) Release(cid.Cid, uint64)                      {}
 func (*customMaintainer) Garbage() uint64                              { return 0 }
 func (*customMaintainer) UnmeasuredAge() time.Duration                 { return 0 }
 func (*customMaintainer) FindLost()                                    {}
+func (*customMaintainer) FindAbsent(context.Context) error             { return nil }
 func (*customMaintainer) Reachable() error                             { return nil }
 
 func (*customMaintainer) MissingBytes(context.Context, []clusterapi.Pin) (uint64, bool, error) {

@@ -25,6 +25,9 @@ const (
 	// maxReleased and maxReleasedAge bound the number and the age of released copies.
 	maxReleased    = 1 << 17
 	maxReleasedAge = time.Hour
+	// maxFoundBlocks bounds the unreferenced blocks that stay in memory after a walk, at about 50 MiB.
+	// MissingBytes takes the others for needed ones, and so may be too low.
+	maxFoundBlocks = 1 << 22
 	// unknownSize stands for the size of a released copy that has none. It makes a walk due.
 	unknownSize = 1 << 40
 	// walkShare is the least pause after a walk, as a multiple of its duration.
@@ -119,7 +122,7 @@ func (m *packMaintainer) Garbage() uint64 {
 // UnmeasuredAge returns the age of the oldest change that Garbage may not include. It is 0 if all
 // such changes are too small to matter. Otherwise a walk is due.
 func (m *packMaintainer) UnmeasuredAge() time.Duration {
-	since, outdated := m.garbage.outdated(m.store.Stats().Kept)
+	since, outdated := m.garbage.outdated(m.store.Stats().Held())
 	if !outdated {
 		return 0
 	}
@@ -210,7 +213,7 @@ func (m *packMaintainer) garbageWalkDue(shared bool) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	kept := m.store.Stats().Kept
+	kept := m.store.Stats().Held()
 	g.mu.Lock()
 	g.space, g.shared = float64(free+kept), shared
 	g.mu.Unlock()

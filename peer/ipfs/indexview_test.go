@@ -56,7 +56,7 @@ func TestLongWalksSkipLeaves(t *testing.T) {
 			})
 		},
 		"check of the pins":       func() { k.store.NoteLoss(); checkCopies(t, k) },
-		"check of the files":      func() { pins.HasTree(ctx, root.Cid()) },
+		"check of the files":      func() { _, _ = pins.HasTree(ctx, root.Cid()) },
 		"check after a new index": func() { _, err := k.findLost(ctx); testkit.Must(t, err) },
 	} {
 		before, damaged := disks.Counts().Reads, k.store.Stats().Damaged

@@ -39,6 +39,7 @@ type Maintainer interface {
 	Verify(ctx context.Context, repair, cold bool, progress func(Verification)) error
 	CheckPins(ctx context.Context, dropUnwanted func(context.Context) error) error
 	FindLost()
+	FindAbsent(context.Context) error
 	Reachable() error
 }
 
@@ -56,6 +57,8 @@ type packMaintainer struct {
 	urgent      atomic.Bool // makes the next repair skip its backoff
 	checkRetry  retrySchedule
 	growth      growth
+	doubt       doubtState
+	cold        coldCollections
 }
 
 // NewMaintainer returns the maintainer of a node that Open has opened.
@@ -95,6 +98,15 @@ func (m *packMaintainer) Space() (Space, error) {
 // FindLost looks for lost packs and repositories. A failure counts as a loss, and Serve logs it.
 func (m *packMaintainer) FindLost() { _ = m.store.FindLost() }
 
+// FindAbsent looks for the cold packs in their place, which may take a minute. After an error, the
+// copies in them may be lost.
+func (m *packMaintainer) FindAbsent(ctx context.Context) error {
+	if !m.store.HasCold() || m.store.Stats().Cold == 0 {
+		return nil
+	}
+	return m.store.ListCold(ctx)
+}
+
 // NearlyFull reports whether pins and files have nearly filled the space.
 func (m *packMaintainer) NearlyFull() (bool, error) {
 	short, err := m.store.Shortage()
@@ -129,8 +141,16 @@ type MaintenanceHooks struct {
 	Shared func(context.Context) bool
 	// VerifyEvery returns the period in which all blocks are verified once.
 	VerifyEvery func() time.Duration
-	// Cold is used only by a store with a place for cold packs.
+
+	// Only a store with a place for cold packs uses the other fields.
 	Cold packs.ColdHooks
+	// AfterDoubt is called when the cold blocks count again.
+	AfterDoubt func()
+	// HasFetchedAll reports whether the peer has caught up with its cluster, and has fetched all blocks
+	// of its pins and files that a member has.
+	HasFetchedAll func(context.Context) bool
+	// NoteRemoval is called after the removal of blocks that no cache may serve any more.
+	NoteRemoval func()
 }
 
 // Serve maintains the blocks until ctx ends.
@@ -154,7 +174,7 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 			return m.updateGarbage(ctx, u)
 		}},
 		{"check the copies after a loss", loops.Long, checkEvery, atOnce,
-			func(ctx context.Context) error { return m.checkCopies(ctx, u.CheckFiles) }},
+			func(ctx context.Context) error { return m.checkWhenDue(ctx, u) }},
 		{"check the pins after a new index", loops.Long, checkEvery, compared,
 			func(ctx context.Context) error { return m.CheckPins(ctx, u.DropUnwanted) }},
 		{"repair blocks", loops.Long, checkEvery, nil, m.repair},
@@ -165,6 +185,10 @@ func (m *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 			func(ctx context.Context) error { return m.scrub(ctx, u.VerifyEvery()) }},
 		{"begin a generation of blocks", loops.Quick, generationEvery, nil,
 			func(context.Context) error { _, err := m.store.NextGeneration(); return err }},
+	}
+	if m.store.HasCold() {
+		tasks = append(tasks, maintenanceTask{"collect the garbage of cold packs", loops.Long, checkEvery,
+			nil, func(ctx context.Context) error { return m.collectCold(ctx, u) }})
 	}
 	var running sync.WaitGroup
 	for _, t := range tasks {

@@ -19,6 +19,7 @@ import (
 
 // kill goes on with the files as they are, without the writes that are still in memory.
 func (m *model) kill() {
+	m.stopPlace()
 	testkit.Must(m.T, m.pins.SyncBlocks(m.Context())) // as the files do before their commit
 	if m.random.IntN(2) == 0 {
 		testkit.Must(m.T, m.pins.pinner.Flush(m.Context())) // the table is ahead of the index
@@ -39,7 +40,15 @@ func (m *model) kill() {
 	m.dir = dir
 }
 
+// stopPlace ends the work on cold packs. Package packs tests the crashes inside that work.
+func (m *model) stopPlace() {
+	if m.place != nil {
+		m.place.stop()
+	}
+}
+
 func (m *model) stop() {
+	m.stopPlace()
 	closeNode(m.T, m.node)
 	m.requests = nil
 }
@@ -48,6 +57,9 @@ func (m *model) stopOrKill() { []func(){m.stop, m.kill}[m.random.IntN(2)]() }
 
 func (m *model) start() {
 	m.open()
+	if m.place != nil && !m.away {
+		m.place.awaitNoDoubt()
+	}
 	testkit.Must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ clusterapi.IPFSPinStatus) error {
 		m.pinset[c] = true // a pin that has come back must be whole too
 		return nil
@@ -135,7 +147,10 @@ func (m *model) loseBlocks() {
 	}
 	damage := []func(string) error{os.Remove, halve}[m.random.IntN(2)]
 	if n := m.random.IntN(8); n < 2 {
-		m.loseWhileRunning(damage)
+		m.loseWhileRunning(func() {
+			m.spoil("*.car", 0.7, damage)
+			testkit.Must(m.T, m.maintainer.(*packMaintainer).store.FindLost())
+		})
 	} else {
 		m.stopOrKill()
 		m.spoil("*.car", 0.7, damage)
@@ -145,6 +160,10 @@ func (m *model) loseBlocks() {
 		}
 		m.start()
 	}
+	m.repairInTwoParts()
+}
+
+func (m *model) repairInTwoParts() {
 	m.repair(0.5)
 	if m.random.IntN(2) == 0 {
 		m.stopOrKill()
@@ -154,7 +173,7 @@ func (m *model) loseBlocks() {
 	m.reconcile()
 }
 
-func (m *model) loseWhileRunning(damage func(path string) error) {
+func (m *model) loseWhileRunning(lose func()) {
 	for _, r := range m.requests {
 		r.release()
 	}
@@ -163,8 +182,11 @@ func (m *model) loseWhileRunning(damage func(path string) error) {
 	for hash := range m.data {
 		had[hash] = m.has(hash)
 	}
-	m.spoil("*.car", 0.7, damage)
-	testkit.Must(m.T, m.maintainer.(*packMaintainer).store.FindLost())
+	if m.place != nil { // its loops would move or remove the files meanwhile
+		m.place.stop()
+		defer m.place.serve()
+	}
+	lose()
 	for hash := range m.data {
 		if had[hash] && !m.has(hash) {
 			m.lost[hash] = true

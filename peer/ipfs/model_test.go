@@ -35,7 +35,7 @@ func TestCollectorModel(t *testing.T) {
 	first, count := testkit.Seeds(t, 4, 200)
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			m := newModel(t, seed)
+			m := newModel(t, seed, nil)
 			for range 600 {
 				m.step()
 				m.check()
@@ -49,7 +49,9 @@ func TestCollectorModel(t *testing.T) {
 type model struct {
 	*testing.T
 	random     *rand.Rand
-	custom     bool // the node has a custom Datastore.Spec
+	custom     bool       // the node has a custom Datastore.Spec
+	place      *testPlace // nil: it has no cold packs
+	away       bool       // the place has an outage
 	dir        string
 	node       *core.IpfsNode
 	maintainer Maintainer
@@ -70,9 +72,10 @@ type request struct {
 	release func()
 }
 
-func newModel(t *testing.T, seed uint64) *model {
-	m := &model{T: t, random: rand.New(rand.NewPCG(seed, 0)), custom: seed%4 == 0,
-		dir: filepath.Join(t.TempDir(), "ipfs"), data: make(map[string][]byte),
+func newModel(t *testing.T, seed uint64, place *testPlace) *model {
+	m := &model{T: t, random: rand.New(rand.NewPCG(seed, 0)), place: place,
+		custom: seed%4 == 0 && place == nil,
+		dir:    filepath.Join(t.TempDir(), "ipfs"), data: make(map[string][]byte),
 		links: make(map[cid.Cid][]cid.Cid), pinset: make(map[cid.Cid]bool),
 		lost: make(map[string]bool)}
 	for i := range 12 {
@@ -121,14 +124,21 @@ func (m *model) below(root cid.Cid) []cid.Cid {
 	return all
 }
 
-func (m *model) open() {
-	m.node = openNode(m.T, m.dir, func(conf *kuboconfig.Config) error {
+func (m *model) openNode() *core.IpfsNode {
+	if m.place != nil {
+		return m.place.open(m.dir)
+	}
+	return openNode(m.T, m.dir, func(conf *kuboconfig.Config) error {
 		conf.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(1000)
 		if m.custom {
 			conf.Datastore.Spec = kuboconfig.DefaultDatastoreConfig().Spec
 		}
 		return nil
 	})
+}
+
+func (m *model) open() {
+	m.node = m.openNode()
 	m.pins = newPins(m.T, m.node)
 	m.maintainer = NewMaintainer(m.node, m.pins, slog.New(slog.NewTextHandler(m.Output(), nil)))
 	m.pins.guard.requestWait = 0
@@ -254,8 +264,9 @@ func (m *model) put(ctx context.Context, c cid.Cid) {
 }
 
 func (m *model) pin(root cid.Cid) {
-	testkit.Must(m.T, m.pins.PinLocally(m.Context(), clusterapi.PinCid(clusterapi.NewCid(root))))
-	m.pinset[root] = true
+	if m.mustUnlessAway(m.pins.PinLocally(m.Context(), clusterapi.PinCid(clusterapi.NewCid(root)))) {
+		m.pinset[root] = true
+	}
 }
 
 func (m *model) unpin(root cid.Cid) {
@@ -280,7 +291,7 @@ func (m *model) collect() {
 			})
 	}
 	if !m.custom || !errors.Is(err, errBusy) {
-		testkit.Must(m.T, err)
+		m.mustUnlessAway(err)
 	}
 }
 

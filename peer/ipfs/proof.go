@@ -30,9 +30,12 @@ const (
 
 // proofs remembers the results of lookups.
 type proofs struct {
-	mu      sync.Mutex
-	all     packs.Losses             // as of which all pins but the partial ones are whole
-	single  map[cid.Cid]packs.Losses // the pins that were proven after later losses
+	mu     sync.Mutex
+	all    packs.Losses             // as of which all pins but the partial ones are whole
+	single map[cid.Cid]packs.Losses // the pins that were proven after later losses
+	// walked is the number of unlisted losses that a check of all pins has covered. It is ahead of all
+	// while the place is in doubt.
+	walked  uint64
 	partial map[cid.Cid]bool
 }
 
@@ -88,7 +91,21 @@ func (p *proofs) setAll(losses packs.Losses) {
 			later[c] = proven
 		}
 	}
-	p.all, p.single = losses, later
+	p.all, p.single, p.walked = losses, later, losses.Unlisted
+}
+
+// setWalked is setAll for a check that could not rely on the cold blocks. It proves no pin.
+func (p *proofs) setWalked(losses packs.Losses) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.walked = losses.Unlisted
+}
+
+// hasWalked reports whether all pins were looked up since the last unlisted loss.
+func (p *proofs) hasWalked(losses packs.Losses) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.walked == losses.Unlisted
 }
 
 // summary returns the argument of the last setAll, and the number of partial pins.
@@ -100,6 +117,9 @@ func (p *proofs) summary() (checked packs.Losses, partial int) {
 
 // Losses returns the losses of the node's store.
 func (p *LocalPins) Losses() packs.Losses { return p.store.Losses() }
+
+// Doubt returns the reason why the node's cold blocks do not count, or nil.
+func (p *LocalPins) Doubt() error { return p.store.doubt() }
 
 // AllChecked reports whether no copy is unchecked.
 func (p *LocalPins) AllChecked() bool {
@@ -122,14 +142,22 @@ func (p *LocalPins) Has(ctx context.Context, wanted clusterapi.Pin) (bool, error
 	return state == ProvenCopy, err
 }
 
+// ErrCopyInDoubt reports a copy that stays unchecked until the cold place works again. A fetch would
+// only fill the disk.
+var ErrCopyInDoubt = errors.New("the copy is in doubt")
+
 // Prove is Has, but first looks up the blocks of an unchecked copy. The caller holds the CID's
-// lock, and fetches a copy that is not whole.
+// lock, and fetches a copy that is not whole. The error may be ErrCopyInDoubt.
 func (p *LocalPins) Prove(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
 	state, err := p.State(ctx, wanted)
 	if state != UncheckedCopy {
 		return state == ProvenCopy, err
 	}
-	if p.PinLocally(ctx, wanted) != nil { // the fetch reports a lasting failure
+	err = p.PinLocally(ctx, wanted)
+	if errors.Is(err, packs.ErrCannotRead) {
+		return false, fmt.Errorf("%w: %w", ErrCopyInDoubt, err)
+	}
+	if err != nil { // the fetch reports a lasting failure
 		p.proofs.setPartial(wanted.Cid.Cid)
 		return false, ctx.Err()
 	}
@@ -141,7 +169,8 @@ func (p *LocalPins) Prove(ctx context.Context, wanted clusterapi.Pin) (bool, err
 func (p *LocalPins) PinLocally(ctx context.Context, wanted clusterapi.Pin) error {
 	c, losses := wanted.Cid.Cid, p.Losses()
 	if p.proofs.state(c, losses) != ProvenCopy || !p.store.Intact() {
-		if err := p.lookUp(ctx, wanted); err != nil {
+		check := storedCheck{LocalPins: p, endsAtDoubt: true}
+		if err := check.lookUp(ctx, wanted); err != nil {
 			return err
 		}
 	}
@@ -150,23 +179,41 @@ func (p *LocalPins) PinLocally(ctx context.Context, wanted clusterapi.Pin) error
 	}
 	// The check of all pins after such a loss may have read the table too early.
 	if now := p.Losses(); now != losses {
-		losses = now
-		p.proofs.setPartial(c)
-		if err := errors.Join(p.lookUp(ctx, wanted), p.SyncBlocks(ctx)); err != nil {
-			p.refetch()
-			return err
-		}
+		return p.proveAgain(ctx, wanted, now)
 	}
 	p.proofs.setProven(c, losses)
 	return nil
 }
 
-// lookUp returns nil if all blocks of a pin are stored.
-func (p *LocalPins) lookUp(ctx context.Context, wanted clusterapi.Pin) error {
-	check := storedCheck{LocalPins: p}
-	if err := check.run(ctx, wanted.Cid.Cid, wanted.MaxDepth == 0); err != nil {
+// proveAgain stands in for the check of all pins, for a pin that it may have missed.
+func (p *LocalPins) proveAgain(ctx context.Context, wanted clusterapi.Pin, now packs.Losses) error {
+	c, check := wanted.Cid.Cid, storedCheck{LocalPins: p}
+	p.proofs.setPartial(c)
+	if err := errors.Join(check.lookUp(ctx, wanted), p.SyncBlocks(ctx)); err != nil {
+		p.refetch()
+		return err
+	}
+	if check.doubted != nil {
+		p.proofs.forget(c)
+		return cannotCheck(wanted, check.doubted)
+	}
+	p.proofs.setProven(c, now)
+	return nil
+}
+
+// lookUp is run for a request, which shows its error to a client.
+func (p *storedCheck) lookUp(ctx context.Context, wanted clusterapi.Pin) error {
+	err := p.run(ctx, wanted.Cid.Cid, wanted.MaxDepth == 0)
+	if errors.Is(err, packs.ErrCannotRead) {
+		return cannotCheck(wanted, err)
+	}
+	if err != nil {
 		return httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("this peer has lost blocks of %s; try again: %w", wanted.Cid, err))
 	}
 	return nil
+}
+
+func cannotCheck(wanted clusterapi.Pin, cause error) error {
+	return fmt.Errorf("look up the blocks of %s: %w", wanted.Cid, cause)
 }

@@ -77,7 +77,7 @@ func (m *packMaintainer) endPausedIfFull(ctx context.Context,
 // blocks count as free, because the store evicts them automatically.
 func (m *packMaintainer) makeSpace(ctx context.Context,
 	dropUnwanted func(context.Context) error) error {
-	m.growth.note(time.Now(), m.store.Stats().Kept)
+	m.growth.note(time.Now(), m.store.Stats().Held())
 	shortage, err := m.store.Shortage()
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (m *packMaintainer) makeSpace(ctx context.Context,
 	if short <= 0 {
 		return nil
 	}
-	now := emptySearch{at: time.Now(), kept: m.store.Stats().Kept,
+	now := emptySearch{at: time.Now(), kept: m.store.Stats().Held(),
 		pins:  m.pins.pinner.table.removed.Load(),
 		bytes: m.pins.weighRemovals(ctx), all: shortage.Full || m.store.Waiters.Any()}
 	last := m.emptySearch
@@ -212,7 +212,7 @@ func (m *packMaintainer) WatchFreeSpace(ctx context.Context, gained func()) erro
 	defer loop.Stop()
 	for loop.Tick(ctx, freeSpaceEvery) {
 		free, _ := m.store.FreeSpace() // Serve logs the error
-		if w.note(m.pins.pinner.table.removed.Load(), free, m.store.Stats().Kept) {
+		if w.note(m.pins.pinner.table.removed.Load(), free, m.store.Stats().Held()) {
 			gained()
 		}
 	}

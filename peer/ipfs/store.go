@@ -3,6 +3,7 @@ package ipfs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 
 	"github.com/ipfs/go-cid"
@@ -44,6 +45,8 @@ type lossTracker interface {
 	Losses() packs.Losses
 	Intact() bool
 	MarkMissing(codec uint64, hash multihash.Multihash) error
+	// doubt returns the reason why the blocks that are only in cold packs do not count, or nil.
+	doubt() error
 	// mayMissBlocks reports whether lost blocks are still unrecorded or unrepaired.
 	mayMissBlocks() (bool, error)
 }
@@ -63,7 +66,14 @@ type packStore struct{ *blocks.Store }
 
 func (s packStore) mayMissBlocks() (bool, error) {
 	untrusted, err := s.Untrusted() // first, because its losses then become missing blocks
-	return untrusted || s.Stats().Missing > 0, err
+	return untrusted || s.Stats().Missing > 0 || s.HasAbsent(), err
+}
+
+func (s packStore) doubt() error {
+	if status, _ := s.ColdStatus(); status.Doubt != nil && s.Stats().Cold > 0 {
+		return fmt.Errorf("%w: %s", packs.ErrCannotRead, status.Doubt.Error())
+	}
+	return nil
 }
 
 func (packStore) allowsRemoval(gcRound) bool { return true }

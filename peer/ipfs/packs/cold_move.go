@@ -99,7 +99,7 @@ func (b batch) switchTo(old packEntry, at location) error {
 	if err != nil {
 		return err
 	}
-	at.used = now.used
+	at.used, at.found = now.used, now.found
 	return b.set(p, old.hash, at)
 }
 

@@ -209,6 +209,10 @@ func (s *Store) checkPlace() {
 	if s.HasAbsent() {
 		s.NoteLoss()
 	}
+	if s.cold.revivals.Load() > 0 { // only the old index knew which packs are absent
+		s.setDoubt(errors.New("the place is not listed yet after a rebuild of the index"))
+		return
+	}
 	ctx, cancel := context.WithTimeout(s.cold.ctx, startTimeout)
 	defer cancel()
 	if err := s.cold.store.CheckTokens(ctx); err != nil {

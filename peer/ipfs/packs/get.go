@@ -93,7 +93,7 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	}
 	sure := at.pack >= s.firstPack
 	if state := s.cold.stateOf(at); state.cold {
-		sure = !at.damaged && s.cold.confirm(state.object)
+		sure = !s.isLost(at) && s.cold.confirm(state.object)
 	}
 	if at.damaged || at.class != Kept || !sure {
 		return 0, ErrNotFound

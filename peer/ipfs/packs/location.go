@@ -15,6 +15,7 @@ const (
 	keyCold       = 'o' // then the pack's number, 4 bytes: a coldRecord
 	keyCopy       = 's' // then the multihash of a cold block: the location of its copy in the cache
 	keySampled    = 'k' // the number of the cold pack that was verified last, 4 bytes
+	keySchedule   = 'q' // a SweepSchedule
 	keyNext       = 'n' // the number of the next pack, 4 bytes
 	keyGeneration = 'g' // the current generation, 4 bytes
 	keyWhole      = 'w' // present once the index covers all packs
@@ -45,12 +46,13 @@ type location struct {
 	damaged bool // a read has failed since the block was stored
 	leaf    bool // the stored bytes have no links as dag-pb; false: they have, or nobody has looked
 	links   bool // see mayHaveLinks; only the lists of uploaded packs store it
+	found   bool // the last call of SweepFound has found it to be garbage
 	codec   uint64
 }
 
 var errMalformed = errors.New("malformed entry in the index of blocks")
 
-const flagCached, flagDamaged, flagLeaf = 1, 2, 4
+const flagCached, flagDamaged, flagLeaf, flagFound = 1, 2, 4, 8
 
 func (l location) encode() []byte {
 	b := make([]byte, 0, 24)
@@ -67,6 +69,9 @@ func (l location) encode() []byte {
 	if l.leaf {
 		flags |= flagLeaf
 	}
+	if l.found {
+		flags |= flagFound
+	}
 	return binary.AppendUvarint(append(b, flags), l.codec)
 }
 
@@ -82,6 +87,7 @@ func decodeLocation(b []byte) (l location, err error) {
 	}
 	l.damaged = b[20]&flagDamaged != 0
 	l.leaf = b[20]&flagLeaf != 0
+	l.found = b[20]&flagFound != 0
 	codec, n := binary.Uvarint(b[21:])
 	if n <= 0 {
 		return l, errMalformed

@@ -126,11 +126,6 @@ func (s *Store) Keep(hash multihash.Multihash) (leaf bool, err error) {
 // isLost reports whether a copy is damaged, or in an absent pack.
 func (s *Store) isLost(at location) bool { return at.damaged || s.cold.stateOf(at).absent }
 
-// usable reports whether Keep would accept a copy as it is.
-func (s *Store) usable(at location) bool {
-	return at.class == Kept && !s.isLost(at) && s.cold.doubtAbout(at) == nil
-}
-
 // FindLost finds packs whose files are gone or too short. Reads of open files do not notice that.
 func (s *Store) FindLost() error {
 	_, release, err := s.acquire()

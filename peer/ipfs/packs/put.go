@@ -210,16 +210,16 @@ func (s *Store) edit(f func(batch) error) error {
 // append writes a block to the pack of its class, and its location into the batch. The index has no
 // entry for it: the caller has called forget for an old one.
 func (b batch) append(class Class, block Block, sum uint32) error {
-	return b.appendUsed(class, block, sum, b.store.generation.Load())
+	return b.appendAs(block, location{class: class, sum: sum, used: b.store.generation.Load()})
 }
 
-// appendUsed is append for a block that was last needed in the given generation.
-func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
-	p, at, err := b.write(lane(class), block, sum)
+// appendAs is append for a block that keeps the class, the checksum and the age of an entry.
+func (b batch) appendAs(block Block, old location) error {
+	p, at, err := b.write(lane(old.class), block, old.sum)
 	if err != nil {
 		return err
 	}
-	at.used = used
+	at.used, at.found = old.used, old.found
 	return b.set(p, block.Hash, at)
 }
 

@@ -232,7 +232,7 @@ func (b batch) move(f packEntry, data []byte) error {
 		return err
 	}
 	moved := Block{Hash: f.hash, Codec: now.codec, Data: data}
-	return b.appendUsed(now.class, moved, now.sum, now.used)
+	return b.appendAs(moved, now)
 }
 
 // removePack removes a pack that the caller has emptied. rebuilds is the count of rebuilt indexes

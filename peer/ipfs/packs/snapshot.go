@@ -51,7 +51,7 @@ func (s *Store) SnapshotIndex(ctx context.Context) (c *IndexSnapshot, err error)
 	err = s.read(func(db *database.DB) error {
 		c = &IndexSnapshot{seed: maphash.MakeSeed()}
 		return eachLocation(db, func(hash multihash.Multihash, at location) error {
-			c.add(hash, at.leaf, at.class == Kept && !at.damaged)
+			c.add(hash, at.leaf, at.class == Kept && !s.isLost(at))
 			return ctx.Err()
 		})
 	})
@@ -96,8 +96,8 @@ func (s *IndexSnapshot) Find(hash multihash.Multihash) (number int, leaf bool) {
 	return number, flags&snapshotLeaf != 0
 }
 
-// Kept reports whether a block was kept, and neither damaged nor lost. Keep then had nothing to do
-// for it. leaf is as in Find.
+// Kept reports whether a block was kept, and neither damaged nor in an absent pack. Its place may
+// have been in doubt. leaf is as in Find.
 func (s *IndexSnapshot) Kept(hash multihash.Multihash) (kept, leaf bool) {
 	_, flags := s.find(hash)
 	return flags&snapshotKept != 0, flags&snapshotLeaf != 0

@@ -126,12 +126,13 @@ func (r *Reconciler) timeoutReply(ctx context.Context, c cid.Cid) AwaitReply {
 }
 
 // unchecked reports whether this node may have all blocks of a pin that it does not hold yet, or
-// the remains of a whole copy. An edge checks no copies.
+// the remains of a whole copy. That includes blocks in a cold place that fails. An edge checks no
+// copies.
 func (r *Reconciler) unchecked(ctx context.Context, c cid.Cid) bool {
 	if status, _ := r.pins.Status(ctx, c); status == clusterapi.IPFSPinStatusRecursive && !r.edge {
 		return true
 	}
-	if op, _ := r.operation(c); r.edge || op.incomplete || op.err != nil {
+	if op, _ := r.operation(c); r.edge || op.incomplete || op.err != nil && !op.unreadable() {
 		return false
 	}
 	here, err := r.hasCopy(ctx, c)

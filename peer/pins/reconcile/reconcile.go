@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // The pause before the next attempt at a failed pin. It doubles each time, within these bounds.
@@ -151,6 +152,9 @@ func (o operation) shownStatus() clusterapi.TrackerStatus {
 
 // full reports whether the latest attempt has found no space.
 func (o operation) full() bool { return errors.Is(o.err, syscall.ENOSPC) }
+
+// unreadable reports whether the latest attempt has needed a cold place that fails.
+func (o operation) unreadable() bool { return errors.Is(o.err, packs.ErrCannotRead) }
 
 // begin returns the operation with a new current step.
 func (o operation) begin(status clusterapi.TrackerStatus,
@@ -323,6 +327,12 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	wait := syncs.Backoff(retryMin, retryMax, op.attempts)
 	if errors.Is(err, syscall.ENOSPC) {
 		wait = syncs.Backoff(retryFull, retryMax, 2*op.attempts)
+	}
+	if errors.Is(err, ipfs.ErrCopyInDoubt) { // like the other unchecked copies, it has not failed
+		r.pending.set(c, operation{status: clusterapi.TrackerStatusPinQueued, since: op.since,
+			attempts: op.attempts + 1, err: err})
+		r.queue.addAfter(c, wait)
+		return
 	}
 	if op.failed != failed {
 		op.since = now

@@ -15,6 +15,9 @@ func (r *Reconciler) RetryReadOnly() {
 	r.retryIf(func(op operation) bool { return disk.IsReadOnly(op.err) })
 }
 
+// RetryUnreadable queues the pins whose last attempt has needed the cold place.
+func (r *Reconciler) RetryUnreadable() { r.retryIf(operation.unreadable) }
+
 func (r *Reconciler) retryIf(matches func(operation) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

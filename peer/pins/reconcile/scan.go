@@ -181,6 +181,19 @@ func (r *Reconciler) Backfilling() bool {
 	return len(r.check.running) > 0
 }
 
+// HasFetchedAll reports whether no work is left, apart from pins with a block that all members lack.
+func (r *Reconciler) HasFetchedAll() (all bool) {
+	complete := r.readUnsettled(func(unhandled []clusterapi.Cid) {
+		for _, op := range r.pending.operations {
+			if !op.onNoMember.Defined() {
+				return
+			}
+		}
+		all = len(unhandled) == 0
+	})
+	return complete && all
+}
+
 // startCheck tracks the CIDs that the first scan finds.
 type startCheck struct {
 	mu        sync.Mutex

@@ -33,9 +33,10 @@ type Options struct {
 	Consensus *consensus.Consensus
 	Hold      func(context.Context, cid.Cid) (release func()) // see ipfs.LocalPins.HoldAll
 	Sync      func(context.Context) error                     // syncs all stored blocks to the disk
-	// Losses and HasTree are the methods of ipfs.LocalPins.
+	// Losses, HasTree and Doubt are the methods of ipfs.LocalPins.
 	Losses  func() packs.Losses
-	HasTree func(context.Context, cid.Cid) bool
+	HasTree func(context.Context, cid.Cid) (bool, error)
+	Doubt   func() error
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper

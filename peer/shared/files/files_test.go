@@ -50,7 +50,7 @@ func open(t *testing.T, o Options) rig {
 	t.Helper()
 	pins, err := ipfs.NewLocalPins(o.Node, reach.Networks(nil))
 	testkit.Must(t, err)
-	o.Losses, o.HasTree = pins.Losses, pins.HasTree
+	o.Losses, o.HasTree, o.Doubt = pins.Losses, pins.HasTree, pins.Doubt
 	f, err := Open(o)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, f.Close()) })

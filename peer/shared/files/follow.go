@@ -184,6 +184,9 @@ func (f *Files) IsComplete(ctx context.Context) (bool, error) {
 	if err := f.Check(ctx); err != nil {
 		return false, err
 	}
+	if err := f.opts.Doubt(); err != nil {
+		return false, err
+	}
 	whole := true
 	err := f.eachSystem(func(s *fileSystem, _ tree) error {
 		whole = whole && !s.held.isPartial() && s.noMemberHasGaps(ctx)

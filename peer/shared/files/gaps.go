@@ -76,13 +76,15 @@ func (f *Files) Check(ctx context.Context) error {
 		return nil
 	}
 	for _, s := range f.openSystems() {
-		if root := s.held.current().Root; root == emptyTree().Root || f.opts.HasTree(ctx, root) {
+		root := s.held.current().Root
+		if root == emptyTree().Root {
 			continue
 		}
-		if err := ctx.Err(); err != nil {
-			return err
+		whole, err := f.opts.HasTree(ctx, root)
+		if err == nil && !whole {
+			err = s.held.addRootGap(ctx)
 		}
-		if err := s.held.addRootGap(ctx); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -142,8 +142,8 @@ func TestLostBlocksAreGaps(t *testing.T) {
 	await(false, "the follower notices its loss")
 	follower.serve(ctx)
 	await(true, "the follower has the tree again")
-	if !follower.opts.HasTree(ctx, follower.HeldRoots()[""]) {
-		t.Error("the confirmed tree is missing blocks")
+	if whole, err := follower.opts.HasTree(ctx, follower.HeldRoots()[""]); !whole {
+		t.Errorf("the confirmed tree is missing blocks: %v", err)
 	}
 }
 
