@@ -153,16 +153,19 @@ func (s *Store) rebuild(number int) (*index, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make index: %w", err)
 	}
-	if err := s.fillIndex(x.db); err != nil {
+	if err := s.fillIndex(x.db, s.indexDir(number)); err != nil {
 		return nil, errors.Join(fmt.Errorf("rebuild index: %w", err), x.db.Close())
 	}
 	return x, nil
 }
 
 // fillIndex adds the packs in an order that lets the preferred copy of a block win.
-func (s *Store) fillIndex(db *database.DB) error {
-	for _, p := range s.byPreference() {
-		err := s.indexPack(db, p)
+func (s *Store) fillIndex(db *database.DB, dir string) error {
+	sorter := &entrySorter{db: db, dir: dir, volume: s.opts.Volume, runBytes: sortedRunBytes}
+	defer sorter.close()
+	all := s.byPreference()
+	for _, p := range all {
+		err := s.indexPack(sorter, p)
 		if isPackLost(err) && p.object == nil {
 			delete(s.packs, p.number)
 			s.reportLost(p.number, err)
@@ -171,6 +174,9 @@ func (s *Store) fillIndex(db *database.DB) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := sorter.flush(); err != nil {
+		return err
 	}
 	if err := s.recount(db); err != nil {
 		return err
@@ -186,7 +192,9 @@ func (s *Store) fillIndex(db *database.DB) error {
 	if err != nil {
 		return err
 	}
-	s.cold.noteRevival()
+	if len(all) > 0 {
+		s.cold.noteRevival()
+	}
 	return b.Commit(pebble.Sync)
 }
 
@@ -235,20 +243,14 @@ func (s *Store) blocksToIndex(p *pack) ([]packEntry, error) {
 }
 
 // indexPack adds the blocks of a pack to a new index.
-func (s *Store) indexPack(db *database.DB, p *pack) error {
+func (s *Store) indexPack(sorter *entrySorter, p *pack) error {
 	blocks, err := s.blocksToIndex(p)
 	if err != nil {
 		return err
 	}
-	for chunk := range slices.Chunk(blocks, 4096) {
-		b := db.NewBatch()
-		for _, f := range chunk {
-			f.at.used = s.generation.Load() // a running request may have used it
-			if err := b.Set(blockKey(f.hash), f.at.encode(), nil); err != nil {
-				return errors.Join(err, b.Close())
-			}
-		}
-		if err := b.Commit(pebble.NoSync); err != nil {
+	for _, f := range blocks {
+		f.at.used = s.generation.Load() // a running request may have used it
+		if err := sorter.add(f.hash, f.at); err != nil {
 			return err
 		}
 	}
