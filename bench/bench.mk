@@ -45,5 +45,8 @@ bench-mirror: build ## compare a mirror with ipfs-cluster-follow (root; BENCH_RO
 bench-old: build ## compare a cluster of a million pins with the previous release (root; BENCH_PINS=100000,1000000; bench/README.md has more)
 	BUILT_PROGRAMS=underlay unshare --net sh -c 'ip link set lo up && go test -v -run "^$$" -bench OldCluster -benchtime 1x -timeout 6h ./test/itest'
 
+bench-large: ## time the starts, collections and a rebuild of a node with 25 million cold blocks in 4 GiB (root; bench/README.md has more)
+	go test -run '^$$' -bench LargeStore -benchtime 1x -timeout 2h ./peer/ipfs
+
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest
