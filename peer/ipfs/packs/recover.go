@@ -127,15 +127,16 @@ func (s *Store) recoverMoved(wanted map[string]bool) error {
 	return nil
 }
 
-// recover adds intact blocks of a pack to the index. A kept copy replaces a cached or damaged one.
-// A cached copy replaces none, because a pin may need the block.
+// recover adds intact blocks of a pack to the index. A kept copy replaces a cached or damaged one,
+// and a cold one, whose object may be lost. A cached copy replaces none, because a pin may need the
+// block.
 func (s *Store) recover(p *pack, blocks []packEntry) error {
 	return s.edit(func(b batch) error {
 		for _, f := range blocks {
 			f.at.pack, f.at.class = p.number, p.class
 			known, err := lookUp(b.db, f.hash)
 			if err == nil {
-				if p.class == Cached || known.class == Kept && !known.damaged {
+				if p.class == Cached || known.class == Kept && !known.damaged && !s.cold.stateOf(known).cold {
 					continue
 				}
 				err = b.forget(f.hash, known)
