@@ -154,8 +154,8 @@ type storedCheck struct {
 	index *indexView
 	whole *dags.Visits // the roots of complete subtrees, which it skips; may be nil
 
-	// A cold block in doubt counts as stored, and doubted gets its error. With endsAtDoubt, run returns
-	// that error instead, unless it has missed a block before.
+	// A cold block in doubt counts as stored, and doubted gets its error. With endsAtDoubt, run
+	// returns that error instead, unless it has missed a block before.
 	endsAtDoubt bool
 	doubted     error
 }
@@ -168,6 +168,9 @@ func (p *storedCheck) run(ctx context.Context, root cid.Cid, direct bool) error 
 	defer seen.Close()
 	var missed error
 	unknown := func(c cid.Cid) bool {
+		if p.index != nil && p.index.isKeptLeaf(c) { // the visits may be on the disk
+			return false
+		}
 		known, err := seen.Has(c)
 		if !known && err == nil && p.whole != nil {
 			known, err = p.whole.Has(c)

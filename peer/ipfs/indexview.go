@@ -43,6 +43,12 @@ func (v *indexView) isLeaf(ctx context.Context, c cid.Cid) bool {
 	return v.store.IsLeaf(c)
 }
 
+// isKeptLeaf reports whether the snapshot has a block as kept and without links.
+func (v *indexView) isKeptLeaf(c cid.Cid) bool {
+	kept, leaf := v.snapshot.Kept(c.Hash())
+	return kept && (c.Type() == cid.Raw || leaf && c.Type() == cid.DagProtobuf)
+}
+
 // keep is the store's Keep. Its result is valid as of the losses before the walk.
 func (v *indexView) keep(ctx context.Context, c cid.Cid) (leaf bool, err error) {
 	if kept, leaf := v.snapshot.Kept(c.Hash()); kept {

@@ -19,8 +19,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// This file makes the data of BenchmarkLargeStore. The leaves exist only in the lists of cold packs,
-// whose objects are sparse files. The blocks with links are real.
+// This file makes the data of BenchmarkLargeStore. The leaves exist only in the lists of cold
+// packs, whose objects are sparse files. The blocks with links are real.
 
 const (
 	largeLeafBytes  = 256 << 10

@@ -146,8 +146,8 @@ type MaintenanceHooks struct {
 	Cold packs.ColdHooks
 	// AfterDoubt is called when the cold blocks count again.
 	AfterDoubt func()
-	// HasFetchedAll reports whether the peer has caught up with its cluster, and has fetched all blocks
-	// of its pins and files that a member has.
+	// HasFetchedAll reports whether the peer has caught up with its cluster, and has fetched all
+	// blocks of its pins and files that a member has.
 	HasFetchedAll func(context.Context) bool
 	// NoteRemoval is called after the removal of blocks that no cache may serve any more.
 	NoteRemoval func()

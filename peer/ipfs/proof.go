@@ -142,8 +142,8 @@ func (p *LocalPins) Has(ctx context.Context, wanted clusterapi.Pin) (bool, error
 	return state == ProvenCopy, err
 }
 
-// ErrCopyInDoubt reports a copy that stays unchecked until the cold place works again. A fetch would
-// only fill the disk.
+// ErrCopyInDoubt reports a copy that stays unchecked until the cold place works again. A fetch
+// would only fill the disk.
 var ErrCopyInDoubt = errors.New("the copy is in doubt")
 
 // Prove is Has, but first looks up the blocks of an unchecked copy. The caller holds the CID's

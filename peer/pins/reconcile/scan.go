@@ -181,7 +181,7 @@ func (r *Reconciler) Backfilling() bool {
 	return len(r.check.running) > 0
 }
 
-// HasFetchedAll reports whether no work is left, apart from pins with a block that all members lack.
+// HasFetchedAll reports whether no work is left, apart from pins with a block that no member has.
 func (r *Reconciler) HasFetchedAll() (all bool) {
 	complete := r.readUnsettled(func(unhandled []clusterapi.Cid) {
 		for _, op := range r.pending.operations {
