@@ -27,7 +27,11 @@ func (s *spaceLimiter) coldOptions(o Options) *packs.ColdOptions {
 		return nil
 	}
 	room := cmp.Or(o.Limits.Max, math.MaxInt64)
-	if volume, err := disk.Measure(o.Repo); err == nil && !volume.Unsized {
+	volume, err := s.measure()
+	if err != nil { // the first start
+		volume, err = disk.Measure(o.Repo)
+	}
+	if err == nil && !volume.Unsized {
 		room = min(room, volume.Size-minFree)
 	}
 	c := *o.Cold
