@@ -54,7 +54,7 @@ func (to sink) cold(c *ipfs.ColdSpace) {
 	to.flag("underlay_cold_expiring", c.Expires,
 		"1 if a rule of the bucket will delete cold packs, else 0.")
 	to.flag("underlay_cold_other_disk", c.OtherDisk,
-		"1 if another disk has used this peer's store in the last eight days, else 0.")
+		"1 if another disk has used this peer's store in the last three hours, else 0.")
 	to.counter("underlay_cold_reads_total", float64(c.Reads), "Reads of cold blocks.")
 	to.counter("underlay_cold_cache_hits_total", float64(c.CacheHits),
 		"Reads of cold blocks that the cache on the disk has served.")
