@@ -118,6 +118,13 @@ func TestHintsAreBounded(t *testing.T) {
 		if _, err := s.Read(t.Context(), Range{name, 0, 1}); err != nil {
 			t.Errorf("another reader: %v", err)
 		}
+		for i := range uint32(maxReads) {
+			go s.Read(t.Context(), Range{name, 1 + i, 2})
+		}
+		synctest.Wait()
+		if _, _, err := s.ReadNow(t.Context(), Range{name, 0, 1}); err != nil {
+			t.Errorf("a probe beside many readers: %v", err)
+		}
 		close(proceed)
 		time.Sleep(maxAheadAge)
 		if s.DropUnread(); s.ahead.bytes != 0 {

@@ -67,7 +67,7 @@ func (s *Store) Close() {
 func (s *Store) Read(ctx context.Context, r Range) ([]byte, error) {
 	f := s.ahead.find(r)
 	if f == nil {
-		data, _, err := s.ReadNow(ctx, r)
+		data, _, err := s.readIn(ctx, s.place.reads, r)
 		return data, err
 	}
 	select {
@@ -81,13 +81,17 @@ func (s *Store) Read(ctx context.Context, r Range) ([]byte, error) {
 	return s.Read(ctx, r) // another reader owns the buffer
 }
 
-// ReadNow is Read with a request of its own. It also reports whether a rule of the bucket will
-// delete the pack.
+// ReadNow is Read for checks: it sends a request of its own, which waits for no reader. It also
+// reports whether a rule of the bucket will delete the pack.
 func (s *Store) ReadNow(ctx context.Context, r Range) (data []byte, expires bool, err error) {
+	return s.readIn(ctx, s.place.others, r)
+}
+
+func (s *Store) readIn(ctx context.Context, slots chan struct{}, r Range) ([]byte, bool, error) {
 	if r.Length == 0 {
 		return []byte{}, false, nil
 	}
-	got, err := s.place.read(ctx, s.packPath(r.Name), int64(r.Offset), int(r.Length))
+	got, err := s.place.read(ctx, slots, s.packPath(r.Name), int64(r.Offset), int(r.Length))
 	if err != nil {
 		return nil, false, err
 	}
@@ -112,7 +116,7 @@ func (s *Store) Hint(r Range) {
 	a.running.Go(func() {
 		defer close(f.done)
 		if f.err = syncs.Send(a.ctx, a.slots, struct{}{}); f.err == nil {
-			f.data, _, f.err = s.ReadNow(a.ctx, r)
+			f.data, _, f.err = s.readIn(a.ctx, s.place.reads, r)
 			<-a.slots
 		}
 		if f.err != nil {

@@ -19,9 +19,10 @@ type part struct {
 }
 
 // read reads a range of an object. An object that is too short counts as missing.
-func (p *Place) read(ctx context.Context, name string, offset int64, length int) (part, error) {
+func (p *Place) read(ctx context.Context, slots chan struct{}, name string, offset int64,
+	length int) (part, error) {
 	r := request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
-		bytes: length, timeout: timeoutFor(length), slots: p.reads}
+		bytes: length, timeout: timeoutFor(length), slots: slots}
 	return send(ctx, p, r, func(ctx context.Context, f folder.Direct) (got part, err error) {
 		got.data = make([]byte, length)
 		n := 0

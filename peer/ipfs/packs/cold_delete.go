@@ -184,9 +184,9 @@ func (s *Store) deleteLeftovers(ctx context.Context) error {
 // them, and are uploaded in turn. It stops at a deadline, or when the disk is short of space.
 func (s *Store) rewriteWasteful(ctx context.Context, deadline time.Time) error {
 	wasteful := func(p *pack) bool { return p.isNeededCold() && p.wastes(coldWaste) }
-	for i, p := range s.cold.matching(wasteful) {
-		loops.Of(ctx).Advance()
-		if i > 0 && time.Now().After(deadline) || !s.awaitRoomForPack() {
+	stopped := false
+	return eachObject(ctx, s.cold.matching(wasteful), func(p *pack) error {
+		if stopped = stopped || !s.awaitRoomForPack(); stopped {
 			return nil
 		}
 		intact, err := s.downloadCurrent(ctx, p)
@@ -196,8 +196,9 @@ func (s *Store) rewriteWasteful(ctx context.Context, deadline time.Time) error {
 		if err != nil {
 			return fmt.Errorf("free space of pack %d: %w", p.number, err)
 		}
-	}
-	return nil
+		stopped = time.Now().After(deadline)
+		return nil
+	})
 }
 
 // awaitRoomForPack reports whether the disk takes a pack. It waits for uploads like a writer.

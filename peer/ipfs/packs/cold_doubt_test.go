@@ -183,8 +183,24 @@ func TestDamageNeedsTwoWrongAnswers(t *testing.T) {
 	if missing := d.Stats().Missing; missing != 1 {
 		t.Errorf("verify has found %d damaged blocks", missing)
 	}
-	put(t, d.Store, Kept, all...)
-	want(t, d.Store, all, len(all), "after the repair")
+	d.bucket.Put(key, content)
+	d.rounds(1)
+	want(t, d.Store, all, len(all), "after the object was restored")
+}
+
+func TestAnUnreadableObjectHoldsUpNoOther(t *testing.T) {
+	d := withBucket(t)
+	all := d.putCold(1, 2)
+	d.sweepAllBut(all[0], all[4])
+	d.free.Store(testPack)
+	first := d.cold.matching((*pack).isCold)[0].object.name
+	d.refuse(func(r *http.Request) bool { return strings.Contains(r.URL.Path, first) })
+	if err := d.tryRound(true); err == nil || !strings.Contains(err.Error(), first) {
+		t.Errorf("the round does not name it: %v", err)
+	}
+	if _, cold := d.ColdSize(all[4].Hash); cold {
+		t.Error("the next pack was not rewritten")
+	}
 }
 
 func TestADirectoryIsVerifiedLikeADisk(t *testing.T) {

@@ -1,6 +1,7 @@
 package packs
 
 import (
+	"context"
 	"errors"
 	"fmt"
 )
@@ -26,17 +27,46 @@ func (s *Store) putUploaded(class Class, block Block, at location, state objectS
 // rescue replaces a damaged local copy from the place. It reports whether the block has another
 // copy now.
 func (s *Store) rescue(f packEntry) bool {
-	state := s.cold.stateOf(f.at)
-	if state.object == nil || f.at.damaged || state.cold {
+	if state := s.cold.stateOf(f.at); state.object == nil || f.at.damaged || state.cold {
 		return state.cold
 	}
-	data, _, err := s.cold.store.ReadNow(s.cold.ctx, state.object.rangeOf(f.at))
-	if err != nil || checksum(data) != f.at.sum || s.moveSafely([]blockCopy{{f, data}}) != nil {
+	if ok, _ := s.replaceFromObject(s.cold.ctx, f); !ok { // rescueMissing tries again
 		return false
 	}
 	s.reportDamage(s.path(f.at.pack, Kept), errDamaged, "replaced", true)
-	s.counts.repaired.Add(1)
 	return true
+}
+
+// replaceFromObject stores a block again from its object, and reports whether that has it intact.
+func (s *Store) replaceFromObject(ctx context.Context, f packEntry) (bool, error) {
+	state := s.cold.stateOf(f.at)
+	if state.object == nil || state.absent {
+		return false, nil
+	}
+	data, _, err := s.cold.store.ReadNow(ctx, state.object.rangeOf(f.at))
+	if err != nil || checksum(data) != f.at.sum {
+		return false, err
+	}
+	if err := s.moveSafely([]blockCopy{{f, data}}); err != nil {
+		return false, err
+	}
+	s.counts.repaired.Add(1)
+	return true, nil
+}
+
+// rescueMissing tries up to limit damaged blocks once more in their objects. An operator may have
+// restored those, and no member may have another copy.
+func (s *Store) rescueMissing(ctx context.Context, limit int) error {
+	missing, err := s.Missing(nil, limit)
+	for i := 0; i < len(missing) && err == nil; i++ {
+		f := packEntry{hash: missing[i].Hash}
+		if f.at, err = s.find(f.hash); err == nil && f.at.damaged {
+			_, err = s.replaceFromObject(ctx, f)
+		} else if errors.Is(err, ErrNotFound) {
+			err = nil
+		}
+	}
+	return err
 }
 
 // blockCopy is a stored copy of a block, with its content.

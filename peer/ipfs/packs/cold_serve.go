@@ -1,8 +1,8 @@
 package packs
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
@@ -11,8 +11,12 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )
 
-// uploaders is the number of concurrent uploads. Each keeps a pack in memory.
-const uploaders = 3
+const (
+	// uploaders is the number of concurrent uploads. Each keeps a pack in memory.
+	uploaders = 3
+	// rescuesPerRound bounds the requests for damaged blocks.
+	rescuesPerRound = 256
+)
 
 // ColdHooks connects the cold packs with their peer.
 type ColdHooks struct {
@@ -151,16 +155,11 @@ func (s *Store) tend(ctx context.Context, hooks ColdHooks, counts bool, next tim
 	if err := s.ListCold(ctx); err != nil || !counts || s.cold.currentHealth().doubt != nil {
 		return err
 	}
-	if err := s.deleteRetired(ctx); err != nil {
-		return err
-	}
-	if err := s.sample(ctx); err != nil {
-		return fmt.Errorf("read a sample: %w", err)
-	}
+	var period time.Duration
 	if hooks.VerifyEvery != nil {
-		if err := s.scrubDirectory(ctx, hooks.VerifyEvery()); err != nil {
-			return fmt.Errorf("verify the cold packs: %w", err)
-		}
+		period = hooks.VerifyEvery()
 	}
-	return s.rewriteWasteful(ctx, next)
+	// No step needs an earlier one, so a failure holds up none.
+	return cmp.Or(s.deleteRetired(ctx), s.sample(ctx), s.rescueMissing(ctx, rescuesPerRound),
+		s.scrubDirectory(ctx, period), s.rewriteWasteful(ctx, next))
 }

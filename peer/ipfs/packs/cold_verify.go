@@ -1,8 +1,10 @@
 package packs
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -14,8 +16,11 @@ import (
 // VerifyCold reads all cold packs from the place, and marks damaged blocks. It calls report after
 // each pack.
 func (s *Store) VerifyCold(ctx context.Context, report func(Progress)) error {
-	if err := s.ListCold(ctx); err != nil {
+	if err := s.ListCold(ctx); err != nil || s.cold == nil {
 		return err
+	}
+	if err := s.rescueMissing(ctx, math.MaxInt); err != nil {
+		return s.cold.cannotRead(ctx, err)
 	}
 	all := s.cold.matching((*pack).isNeededCold)
 	var at Progress
@@ -28,14 +33,31 @@ func (s *Store) VerifyCold(ctx context.Context, report func(Progress)) error {
 // verifyObjects verifies cold packs, and continues a progress.
 func (s *Store) verifyObjects(ctx context.Context, all []*pack, at Progress,
 	report func(Progress)) error {
-	for _, p := range all {
-		if _, err := s.downloadCurrent(ctx, p); err != nil {
-			return err
-		}
+	return eachObject(ctx, all, func(p *pack) error {
+		_, err := s.downloadCurrent(ctx, p)
 		at.Checked += p.end
 		report(at)
+		return err
+	})
+}
+
+// eachObject calls f for some cold packs, and returns the first error. A few unreadable objects do
+// not hold up the others.
+func eachObject(ctx context.Context, all []*pack, f func(*pack) error) (first error) {
+	const maxInARow = 8
+	inARow := 0
+	for _, p := range all {
+		loops.Of(ctx).Advance()
+		err := f(p)
+		if inARow++; err == nil {
+			inARow = 0
+		}
+		first = cmp.Or(first, err)
+		if err != nil && !errors.Is(err, ErrCannotRead) || inARow == maxInARow {
+			break
+		}
 	}
-	return nil
+	return first
 }
 
 // undamagedBlocks returns the current, undamaged copies in an uploaded pack, and its object.
@@ -104,14 +126,9 @@ func (s *Store) scrubDirectory(ctx context.Context, period time.Duration) error 
 	next := max(0, slices.IndexFunc(all, func(p *pack) bool { return p.number > last }))
 	share := float64(len(all)) * float64(round) / float64(period)
 	count := min(len(all), int(share+rand.Float64()))
-	for i := range count {
-		p := all[(next+i)%len(all)]
-		loops.Of(ctx).Advance()
+	return eachObject(ctx, slices.Concat(all[next:], all[:next])[:count], func(p *pack) error {
+		defer syncs.Sleep(ctx, round/4/time.Duration(count))
 		_, err := s.downloadCurrent(ctx, p)
-		if err := errors.Join(err, s.writeRecord(keySampled, p.number)); err != nil {
-			return err
-		}
-		syncs.Sleep(ctx, round/4/time.Duration(count))
-	}
-	return nil
+		return cmp.Or(s.writeRecord(keySampled, p.number), err)
+	})
 }
