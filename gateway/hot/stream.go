@@ -29,7 +29,7 @@ type stream struct {
 	get            getNode // for parts read ahead
 	getNext        getNode // for the next part
 	keep           bool
-	tentative      bool  // the stream may fail for lack of a local block, so it reads nothing ahead yet
+	tentative      bool  // it may fail for lack of a local block, so it reads nothing ahead yet
 	offset         int64 // the next byte
 	readAheadEnd   int64 // reading ahead ends here
 	queue          []item

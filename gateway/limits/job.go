@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/retrieval"
 
 	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // maxBuffered bounds the part of a body that is held back. It is more than the server buffers, so a
@@ -42,13 +43,15 @@ type jobKey struct{}
 
 // Abort cancels the request of ctx. If its response has not begun, the client gets the status.
 // Otherwise the response is aborted, so that no client considers it complete. Denied content gets
-// the status of its rule.
+// the status of its rule, and a held block that cannot be read now gets 503.
 func Abort(ctx context.Context, status int, why error) {
 	kind := KindBroken
 	if denied, ok := errors.AsType[*policy.Denied](why); ok {
 		status = denied.Status
 	} else if status == http.StatusGone {
 		kind = KindSize
+	} else if httperr.Status(why) == http.StatusServiceUnavailable {
+		status = http.StatusServiceUnavailable
 	}
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
 		j.cancel(&refusal{kind: kind, status: status, reason: why.Error()})

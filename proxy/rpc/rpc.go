@@ -117,7 +117,8 @@ func New(o Options) (*API, error) {
 	whole["pin/remote/add"] = pinRemotely(o, links, whole[""])
 	addressed := member.NewRouter(o.Peers, withoutSearch(blocks, alone), withoutSearch(blocks, whole),
 		o.Logger)
-	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
+	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members),
+		"block/get": withAcks(members)}) // for the status of an unreadable block
 	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
 	return &API{Clients: checkInput(o, routed)}, nil
 }

@@ -158,6 +158,8 @@ func (s visitedStore) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
 			_ = s.Put(ctx, b) // into the cache, which promises nothing
 			return b, nil
 		}
+		// The cause names the bucket and its key, which are not for visitors. The status has it.
+		err = fmt.Errorf("read block %s: %w", c, packs.ErrCannotRead)
 	}
 	return b, s.reads.NoteFailure(ctx, err)
 }

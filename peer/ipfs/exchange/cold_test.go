@@ -111,7 +111,10 @@ func TestUnreadableBlockIsNotAbsent(t *testing.T) {
 			return err
 		},
 		"several blocks": func(ctx context.Context, n *node, c cid.Cid) (noted error) {
-			n.cold = coldread.New(nil, func(_ context.Context, err error) error { noted = err; return err })
+			n.cold = coldread.New(nil, func(_ context.Context, err error) error {
+				noted = err
+				return err
+			})
 			all, _ := n.GetBlocks(ctx, []cid.Cid{c})
 			<-all
 			return noted

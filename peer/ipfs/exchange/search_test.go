@@ -129,7 +129,8 @@ func sendsSlowly(t *testing.T, block blocks.Block) func(network.Stream) {
 			if _, err := readRequest(in); err != nil || !syncs.Sleep(t.Context(), 4*idleTimeout) {
 				return
 			}
-			if errors.Join(writeReply(out, reply{kind: replyBlock, data: block.RawData()}), out.Flush()) != nil {
+			a := reply{kind: replyBlock, data: block.RawData()}
+			if errors.Join(writeReply(out, a), out.Flush()) != nil {
 				return
 			}
 		}
