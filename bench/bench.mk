@@ -1,7 +1,7 @@
 # The benchmarks. docs/benchmarks.md has their methods and figures.
 
 bench: build ## print the figures: start, memory, binary size, add of 256 MiB
-	go test -run '^$$' -bench . -skip 'BenchmarkAttack|BenchmarkOldCluster' -benchtime 1x -timeout 15m ./test/itest
+	go test -run '^$$' -bench . -skip 'BenchmarkAttack|BenchmarkOldCluster|BenchmarkCold' -benchtime 1x -timeout 15m ./test/itest
 
 TIMED_TESTS := FaultsWithTimeLimits LongListOfManyFiles LimitsOfInputs Events Overview Office WithoutMajority \
 	GatewayAsksTheClusterFirst GatewayServesOnlyWhatIsPinned GatewayStreamsFromAnotherPeer FilesFillTheCluster \
@@ -47,6 +47,9 @@ bench-old: build ## compare a cluster of a million pins with the previous releas
 
 bench-large: ## time the starts, collections and a rebuild of a node with 25 million cold blocks in 4 GiB (root; bench/README.md has more)
 	go test -run '^$$' -bench LargeStore -benchtime 1x -timeout 2h ./peer/ipfs
+
+bench-cold: build ## print what cold packs cost in time and in requests, against MinIO behind 30 ms of delay
+	BUILT_PROGRAMS=underlay go test -run '^$$' -bench 'Cold$$' -benchtime 1x -timeout 20m ./test/itest
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest
