@@ -90,8 +90,9 @@ type coldPacks struct {
 	buffers sync.Pool // of *[]byte, for whole packs
 
 	reads, cacheHits, revivals atomic.Int64
-	deleted, waiting           atomic.Int64 // local files so far, and writers that wait for the next
-	changed                    syncs.Broadcast
+	deleted, waiting           atomic.Int64    // local files so far, and writers that wait for the next
+	changed                    syncs.Broadcast // a file has gone, or the health has changed
+	recovered                  syncs.Broadcast // a doubt has ended
 
 	deleting int // files that are being deleted; Store.mu guards it
 

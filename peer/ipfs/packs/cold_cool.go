@@ -194,9 +194,6 @@ func (c *coldPacks) deletedFiles() int64 {
 // cannot be expected.
 func (s *Store) awaitDisk(deleted int64) bool {
 	c := s.cold
-	if c == nil {
-		return false
-	}
 	c.waiting.Add(1)
 	defer c.waiting.Add(-1)
 	for {

@@ -29,6 +29,8 @@ func (s *Store) setDoubt(why error) {
 	s.cold.setHealth(func(h *coldHealth) {
 		if was, h.doubt = h.doubt, why; why != nil {
 			h.doubtSince = time.Now()
+		} else if was != nil { // writers wait for the next attempts
+			h.failures[uploading], h.failures[cooling] = nil, nil
 		}
 	})
 	switch {
@@ -39,6 +41,7 @@ func (s *Store) setDoubt(why error) {
 		}
 	case was != nil && why == nil:
 		s.opts.Logger.Info("the cold place is no longer in doubt")
+		s.cold.recovered.Wake()
 		s.cold.wake()
 	}
 }
@@ -207,6 +210,7 @@ func (s *Store) judge(known []*pack, listed map[string]folder.File) (archived in
 	s.mu.Unlock()
 	if lost > 0 {
 		s.reportDamage(s.cold.opts.Place.String(), fmt.Errorf("%d cold packs are missing", lost))
+		s.cold.noteRevival() // only a collection tells which of their blocks nobody misses
 	}
 	if lost+back > 0 {
 		s.NoteLoss() // also so that the lookups that have failed are repeated

@@ -319,6 +319,21 @@ func TestWritesToAFullDiskWaitForUploads(t *testing.T) {
 	})
 }
 
+func TestWritesResumeWithTheEndOfADoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := withBucket(t)
+		all := fillDisk(t, d, 3*testPack)
+		d.goDown()
+		put(t, d.Store, Kept, all...)
+		time.Sleep(90 * time.Minute)
+		d.bucket.Intercept(nil)
+		for d.status().Doubt != nil {
+			time.Sleep(time.Second)
+		}
+		put(t, d.Store, Kept, blocks(t, 2, 2*testPack)...)
+	})
+}
+
 // A listing of 100,000 packs has as many pages as that of this test.
 func TestRequestsOfAnIdleDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

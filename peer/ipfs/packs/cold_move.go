@@ -24,6 +24,18 @@ func (s *Store) putUploaded(class Class, block Block, at location, state objectS
 	return errUploaded
 }
 
+// storeAgain is moveSafely for a write. After a crash the index must not return to the old copies,
+// because their objects may be lost.
+func (s *Store) storeAgain(blocks []blockCopy) error {
+	if len(blocks) == 0 {
+		return nil
+	}
+	if err := s.moveSafely(blocks); err != nil {
+		return err
+	}
+	return s.syncIndex()
+}
+
 // rescue replaces a damaged local copy from the place. It reports whether the block has another
 // copy now.
 func (s *Store) rescue(f packEntry) bool {

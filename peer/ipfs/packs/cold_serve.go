@@ -71,14 +71,14 @@ func (s *Store) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake
 	for failures, more := 0, false; ; {
 		pause, events := c.probeEvery(), wake
 		if failures > 0 {
-			pause, events = c.pauseAfter(failures), nil
+			pause, events = c.pauseAfter(failures), c.recovered.Next()
 		}
 		if (!more || failures > 0) && !loop.Sleep(ctx, pause, events) || ctx.Err() != nil {
 			return
 		}
 		loop.Advance()
 		if h := c.currentHealth(); !h.renewed || h.doubt != nil {
-			more = false
+			more, failures = false, 0
 			continue
 		}
 		var err error
@@ -120,7 +120,7 @@ func (s *Store) serveRounds(ctx context.Context, hooks ColdHooks) {
 	for loop.Begin(); ; {
 		counts := !time.Now().Before(due)
 		if err := s.renew(ctx, hooks, counts); err != nil {
-			if failures++; !loop.Sleep(ctx, c.pauseAfter(failures), nil) {
+			if failures++; !loop.Sleep(ctx, c.pauseAfter(failures), c.recovered.Next()) {
 				return
 			}
 			continue

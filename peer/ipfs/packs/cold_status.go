@@ -88,7 +88,8 @@ type ColdStatus struct {
 	Expires, OtherDisk bool
 
 	Round uint64 // the completed rounds, across restarts
-	// Revivals counts the events since the start that may have brought removed blocks back.
+	// Revivals counts the events since the start that call for a collection: removed blocks may have
+	// come back, or packs are absent.
 	Revivals         int64
 	Reads, CacheHits int64 // of cold blocks, since the start
 }

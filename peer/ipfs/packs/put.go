@@ -66,7 +66,7 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 			return err
 		}
 	}
-	if err := s.moveSafely(again); err != nil {
+	if err := s.storeAgain(again); err != nil {
 		return err
 	}
 	s.advise()
@@ -77,7 +77,7 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 // need none.
 func (s *Store) awaitAdmission(admit func(Class, int64) error, class Class, blocks []Block,
 	bytes int64) (done bool, err error) {
-	for {
+	for mayWait := class == Kept && s.cold != nil; ; {
 		deleted := s.cold.deletedFiles()
 		if err = admit(class, bytes); err == nil {
 			return false, nil
@@ -85,10 +85,10 @@ func (s *Store) awaitAdmission(admit func(Class, int64) error, class Class, bloc
 		if s.hasAll(class, blocks) {
 			return true, nil
 		}
-		diskFull := errors.Is(err, syscall.ENOSPC) && !errors.Is(err, ErrPlaceFull)
-		if class != Kept || !diskFull || !s.awaitDisk(deleted) {
+		if !mayWait || !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrPlaceFull) {
 			return false, err
 		}
+		mayWait = s.awaitDisk(deleted) // after a failure, the next refusal names that
 	}
 }
 
