@@ -114,6 +114,15 @@ func TestSummary(t *testing.T) {
 	}
 }
 
+func TestVerdictNamesADoubtOfTheColdPlace(t *testing.T) {
+	o := cluster(3, 0, 5, &api.Copies{Incomplete: 2})
+	o.Peers[0].Cold = &api.ColdVitals{Doubt: "no answer"}
+	const want = "The cold place is in doubt, so 2 pins may be unreadable for now."
+	if got := o.availabilityText(); got != want {
+		t.Error(got)
+	}
+}
+
 // A volunteer's disk grows fast, but only up to the limit of its mirror.
 func TestVolunteerGetsNoForecast(t *testing.T) {
 	for _, row := range []struct {

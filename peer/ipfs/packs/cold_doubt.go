@@ -84,7 +84,7 @@ func (s *Store) probe(ctx context.Context) error {
 	archived := errors.Is(err, folder.ErrArchived)
 	if isChanged(err) || err == nil && (h.doubt != nil || h.listingDue) {
 		if err = nil; !resting {
-			err = s.ListCold(ctx)
+			err = s.list(ctx)
 		}
 	}
 	if archived && c.currentHealth().archived == 0 { // listings hide some classes of archives
@@ -141,10 +141,17 @@ func (c *coldPacks) lockListing(ctx context.Context) (unlock func(), err error) 
 // ListCold compares the packs in the place with those that the disk knows. It marks the missing ones
 // as absent, and takes in the unknown ones. Without a place it does nothing.
 func (s *Store) ListCold(ctx context.Context) error {
-	c := s.cold
-	if c == nil {
+	if s.cold == nil {
 		return nil
 	}
+	if err := s.list(ctx); err != nil {
+		return s.cold.cannotRead(ctx, err)
+	}
+	return nil
+}
+
+func (s *Store) list(ctx context.Context) error {
+	c := s.cold
 	unlock, err := c.lockListing(ctx)
 	if err != nil {
 		return err
@@ -159,7 +166,7 @@ func (s *Store) ListCold(ctx context.Context) error {
 	}
 	if err != nil {
 		c.setHealth(func(h *coldHealth) { h.listingDue = true })
-		return c.cannotRead(ctx, err)
+		return err
 	}
 	s.noteArchived(archived)
 	s.noteFailure(ctx, takingIn, s.takeInUnknown(ctx, listing.Objects))

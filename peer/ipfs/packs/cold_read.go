@@ -84,9 +84,6 @@ func (c *coldPacks) cannotRead(ctx context.Context, cause error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if errors.Is(cause, ErrCannotRead) {
-		return cause
-	}
 	return fmt.Errorf("%w: %s", ErrCannotRead, cause.Error())
 }
 

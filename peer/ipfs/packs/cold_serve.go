@@ -152,7 +152,7 @@ func (s *Store) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
 // tend does the work of a round, after its token. At a start it only lists. It leaves long work to
 // the next round when that is due.
 func (s *Store) tend(ctx context.Context, hooks ColdHooks, counts bool, next time.Time) error {
-	if err := s.ListCold(ctx); err != nil || !counts || s.cold.currentHealth().doubt != nil {
+	if err := s.list(ctx); err != nil || !counts || s.cold.currentHealth().doubt != nil {
 		return err
 	}
 	var period time.Duration
