@@ -21,7 +21,7 @@ type callOptions struct {
 	codec       uint64 // of the blocks, if hasCodec is set; otherwise they are raw
 	unusedSince uint32 // a generation, if ifUnused is set
 
-	hasCodec, ifUnused                           bool
+	hasCodec, ifUnused, offered                  bool
 	cacheOnly, reader, noWait, overshoot, copies bool
 	localOnly, cacheCold, identified             bool
 }
@@ -46,6 +46,12 @@ func ForReader(ctx context.Context) context.Context {
 // WithoutWaiting marks writes that fail immediately on a full store, instead of waiting for space.
 func WithoutWaiting(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.noWait = true })
+}
+
+// AsOffered marks the writes of blocks that are fetched later if they do not fit now. Unlike others
+// with WithoutWaiting, they do not even wait for the upload of a cold pack.
+func AsOffered(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.offered, o.noWait = true, true })
 }
 
 // WithOvershoot marks small writes that are needed to remove content. They may exceed the limits a

@@ -2,6 +2,7 @@ package blocks
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 
@@ -97,4 +98,18 @@ func (s *spaceLimiter) whyFilesStay() string {
 		return `; packs cannot move to storage.cold, and "underlay status" says why`
 	}
 	return ""
+}
+
+// whileUploading returns the context until whose end a put on a full disk waits for uploads. Readers,
+// offers and removals of content do not wait.
+func (s *Store) whileUploading(ctx context.Context) context.Context {
+	if !s.HasCold() {
+		return ctx
+	}
+	if o := optionsOf(ctx); o.reader || o.overshoot || o.offered {
+		ended, end := context.WithCancel(ctx)
+		end()
+		return ended
+	}
+	return ctx
 }

@@ -200,7 +200,7 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 }
 
 func (s *Store) putLocal(ctx context.Context, class packs.Class, all ...packs.Block) error {
-	err := s.Store.Put(class, all...)
+	err := s.PutUntil(s.whileUploading(ctx), class, all...)
 	if errors.Is(err, ErrFull) && optionsOf(ctx).overshoot && s.space.mayOvershoot() {
 		err = s.Store.PutUnchecked(class, all...)
 	}
@@ -209,7 +209,7 @@ func (s *Store) putLocal(ctx context.Context, class packs.Class, all ...packs.Bl
 		return nil
 	}
 	if full && !optionsOf(ctx).noWait && s.Waiters.await(ctx) {
-		err = s.Store.Put(class, all...)
+		err = s.PutUntil(ctx, class, all...)
 	}
 	return err
 }

@@ -119,7 +119,7 @@ func (s *server) serve(stream network.Stream) error {
 	var offered []block.Block
 	for {
 		if len(offered) == maxOffers || in.Buffered() == 0 && len(offered) > 0 {
-			s.storeOffers(blocks.WithoutWaiting(context.Background()), offered)
+			s.storeOffers(blocks.AsOffered(context.Background()), offered)
 			offered = nil
 		}
 		if in.Buffered() == 0 && out.Buffered() > 0 {

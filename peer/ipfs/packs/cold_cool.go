@@ -192,7 +192,7 @@ func (c *coldPacks) deletedFiles() int64 {
 
 // awaitDisk waits until more than so many local files have gone. It returns false as soon as that
 // cannot be expected.
-func (s *Store) awaitDisk(deleted int64) bool {
+func (s *Store) awaitDisk(ctx context.Context, deleted int64) bool {
 	c := s.cold
 	c.waiting.Add(1)
 	defer c.waiting.Add(-1)
@@ -209,6 +209,8 @@ func (s *Store) awaitDisk(deleted int64) bool {
 		select {
 		case <-changed:
 		case <-time.After(c.retryEvery()): // the awaited pack may have been lost
+		case <-ctx.Done():
+			return false
 		case <-c.ctx.Done():
 			return false
 		}

@@ -186,7 +186,7 @@ func (s *Store) rewriteWasteful(ctx context.Context, deadline time.Time) error {
 	wasteful := func(p *pack) bool { return p.isNeededCold() && p.wastes(coldWaste) }
 	stopped := false
 	return eachObject(ctx, s.cold.matching(wasteful), func(p *pack) error {
-		if stopped = stopped || !s.awaitRoomForPack(); stopped {
+		if stopped = stopped || !s.awaitRoomForPack(ctx); stopped {
 			return nil
 		}
 		intact, err := s.downloadCurrent(ctx, p)
@@ -202,14 +202,14 @@ func (s *Store) rewriteWasteful(ctx context.Context, deadline time.Time) error {
 }
 
 // awaitRoomForPack reports whether the disk takes a pack. It waits for uploads like a writer.
-func (s *Store) awaitRoomForPack() bool {
+func (s *Store) awaitRoomForPack(ctx context.Context) bool {
 	for {
 		deleted := s.cold.deletedFiles()
 		free, err := s.cold.opts.DiskFree()
 		if err != nil || free >= s.fullAt {
 			return err == nil
 		}
-		if !s.awaitDisk(deleted) {
+		if !s.awaitDisk(ctx, deleted) {
 			return false
 		}
 	}

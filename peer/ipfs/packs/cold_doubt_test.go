@@ -319,6 +319,23 @@ func TestWritesToAFullDiskWaitForUploads(t *testing.T) {
 	})
 }
 
+func TestAWriteStopsWaitingWithItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := withBucket(t)
+		all := fillDisk(t, d, 3*testPack)
+		d.bucket.Intercept(func(http.ResponseWriter, *http.Request) bool {
+			time.Sleep(5 * time.Second)
+			return false
+		})
+		put(t, d.Store, Kept, all...)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := d.PutUntil(ctx, Kept, blocks(t, 2, testPack)...); !errors.Is(err, syscall.ENOSPC) {
+			t.Error(err)
+		}
+	})
+}
+
 func TestWritesResumeWithTheEndOfADoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := withBucket(t)

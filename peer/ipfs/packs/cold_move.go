@@ -70,15 +70,21 @@ func (s *Store) replaceFromObject(ctx context.Context, f packEntry) (bool, error
 // restored those, and no member may have another copy.
 func (s *Store) rescueMissing(ctx context.Context, limit int) error {
 	missing, err := s.Missing(nil, limit)
-	for i := 0; i < len(missing) && err == nil; i++ {
-		f := packEntry{hash: missing[i].Hash}
-		if f.at, err = s.find(f.hash); err == nil && f.at.damaged {
-			_, err = s.replaceFromObject(ctx, f)
-		} else if errors.Is(err, ErrNotFound) {
-			err = nil
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return eachObject(ctx, missing, func(m MissingBlock) error {
+		at, err := s.find(m.Hash)
+		if err == nil && at.damaged {
+			if _, err := s.replaceFromObject(ctx, packEntry{m.Hash, at}); err != nil {
+				return s.cold.cannotRead(ctx, err)
+			}
+		}
+		if errors.Is(err, ErrNotFound) {
+			return nil
+		}
+		return err
+	})
 }
 
 // blockCopy is a stored copy of a block, with its content.

@@ -77,7 +77,7 @@ func (s *Store) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake
 			return
 		}
 		loop.Advance()
-		if h := c.currentHealth(); !h.renewed || h.doubt != nil {
+		if h := c.currentHealth(); !h.proven || h.doubt != nil || task == uploading && !h.renewed {
 			more, failures = false, 0
 			continue
 		}
@@ -143,7 +143,7 @@ func (s *Store) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
 		owner.Cluster, owner.Peer = hooks.Owner(ctx)
 		err = s.cold.store.Renew(ctx, owner, counts)
 	}
-	s.cold.setHealth(func(h *coldHealth) { h.renewed = err == nil })
+	s.cold.setHealth(func(h *coldHealth) { h.renewed, h.proven = err == nil, h.proven || err == nil })
 	s.noteFailure(ctx, renewing, err)
 	s.cold.wake()
 	return err

@@ -24,6 +24,7 @@ const (
 type coldHealth struct {
 	serving  bool // ServeCold runs
 	renewed  bool // the last token was written, so the key may write, list and delete
+	proven   bool // renewed was true once, which is enough for files to go
 	failures [coldTasks]error
 
 	doubt        error

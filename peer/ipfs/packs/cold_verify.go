@@ -19,15 +19,13 @@ func (s *Store) VerifyCold(ctx context.Context, report func(Progress)) error {
 	if err := s.ListCold(ctx); err != nil || s.cold == nil {
 		return err
 	}
-	if err := s.rescueMissing(ctx, math.MaxInt); err != nil {
-		return s.cold.cannotRead(ctx, err)
-	}
+	rescueErr := s.rescueMissing(ctx, math.MaxInt)
 	all := s.cold.matching((*pack).isNeededCold)
 	var at Progress
 	for _, p := range all {
 		at.Total += p.end
 	}
-	return s.verifyObjects(ctx, all, at, report)
+	return cmp.Or(s.verifyObjects(ctx, all, at, report), rescueErr)
 }
 
 // verifyObjects verifies cold packs, and continues a progress.
@@ -41,9 +39,9 @@ func (s *Store) verifyObjects(ctx context.Context, all []*pack, at Progress,
 	})
 }
 
-// eachObject calls f for some cold packs, and returns the first error. A few unreadable objects do
-// not hold up the others.
-func eachObject(ctx context.Context, all []*pack, f func(*pack) error) (first error) {
+// eachObject calls f for some cold packs or blocks, and returns the first error. A few unreadable
+// objects do not hold up the others.
+func eachObject[T any](ctx context.Context, all []T, f func(T) error) (first error) {
 	const maxInARow = 8
 	inARow := 0
 	for _, p := range all {

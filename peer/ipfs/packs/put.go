@@ -2,6 +2,7 @@ package packs
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"syscall"
@@ -27,15 +28,20 @@ type Block struct {
 // Put stores blocks that are absent or damaged. They are on the disk after the next Sync. A cached
 // block that is put as Kept is copied to a pack of kept blocks.
 func (s *Store) Put(class Class, blocks ...Block) error {
-	return s.put(s.opts.Admit, class, blocks)
+	return s.PutUntil(context.Background(), class, blocks...)
+}
+
+// PutUntil is Put. On a full disk it waits for uploads of cold packs only until ctx ends.
+func (s *Store) PutUntil(ctx context.Context, class Class, blocks ...Block) error {
+	return s.put(ctx, s.opts.Admit != nil, class, blocks)
 }
 
 // PutUnchecked is like Put, but does not check for free space.
 func (s *Store) PutUnchecked(class Class, blocks ...Block) error {
-	return s.put(nil, class, blocks)
+	return s.put(context.Background(), false, class, blocks)
 }
 
-func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block) error {
+func (s *Store) put(ctx context.Context, admit bool, class Class, blocks []Block) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
@@ -48,8 +54,8 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 		total += len(b.Data)
 		sums[i] = checksum(b.Data)
 	}
-	if admit != nil {
-		if done, err := s.awaitAdmission(admit, class, blocks, int64(total)); done || err != nil {
+	if admit {
+		if done, err := s.awaitAdmission(ctx, class, blocks, int64(total)); done || err != nil {
 			return err
 		}
 	}
@@ -75,11 +81,11 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 
 // awaitAdmission asks for space, and waits while uploads free the disk. done says that the blocks
 // need none.
-func (s *Store) awaitAdmission(admit func(Class, int64) error, class Class, blocks []Block,
+func (s *Store) awaitAdmission(ctx context.Context, class Class, blocks []Block,
 	bytes int64) (done bool, err error) {
 	for mayWait := class == Kept && s.cold != nil; ; {
 		deleted := s.cold.deletedFiles()
-		if err = admit(class, bytes); err == nil {
+		if err = s.opts.Admit(class, bytes); err == nil {
 			return false, nil
 		}
 		if s.hasAll(class, blocks) {
@@ -88,7 +94,7 @@ func (s *Store) awaitAdmission(admit func(Class, int64) error, class Class, bloc
 		if !mayWait || !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrPlaceFull) {
 			return false, err
 		}
-		mayWait = s.awaitDisk(deleted) // after a failure, the next refusal names that
+		mayWait = s.awaitDisk(ctx, deleted) // after a failure, the next refusal names that
 	}
 }
 
