@@ -124,8 +124,12 @@ func (d draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	}
 	found = slices.Concat(found, d.pinAlerts(p), d.diskAlerts(p), d.slowAlerts(p))
 	if n := p.Disk.Damaged; n > 0 {
-		add(api.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
-			p.Label(), human.Plural(int(n), "damaged block"))
+		where := "on its disk"
+		if p.Cold != nil {
+			where += " or in its cold packs"
+		}
+		add(api.AlertBlocks, "", "%s has %s %s, and is fetching copies from other peers.",
+			p.Label(), human.Plural(int(n), "damaged block"), where)
 	}
 	addExpiryAlerts(p, add)
 	found = slices.Concat(found, publicAlerts(p), trafficAlerts(p))

@@ -48,8 +48,8 @@ func (d draft) availabilityText() string {
 	case allAnswer && held && d.Pins > 0:
 		return "All pins are available."
 	case allAnswer && d.Copies != nil && !held && slices.ContainsFunc(d.Peers, isColdInDoubt):
-		return "The cold place is in doubt, so " + human.Plural(d.Copies.Away+d.Copies.Incomplete, "pin") +
-			" may be unreadable for now."
+		pins := human.Plural(d.Copies.Away+d.Copies.Incomplete, "pin")
+		return "The cold place is in doubt, so " + pins + " may be unreadable for now."
 	}
 	return pinstatus.Availability(d.Peers, d.Pins, d.Copies)
 }

@@ -100,8 +100,8 @@ func (s *spaceLimiter) whyFilesStay() string {
 	return ""
 }
 
-// whileUploading returns the context until whose end a put on a full disk waits for uploads. Readers,
-// offers and removals of content do not wait.
+// whileUploading returns the context until whose end a put on a full disk waits for uploads.
+// Readers, offers and removals of content do not wait.
 func (s *Store) whileUploading(ctx context.Context) context.Context {
 	if !s.HasCold() {
 		return ctx

@@ -142,7 +142,8 @@ func send[T any](ctx context.Context, p *Place, r request,
 	return result, p.explain(r, err)
 }
 
-// await calls do. If that may hang in the kernel, await returns when ctx ends, and leaves it behind.
+// await calls do. If that may hang in the kernel, await returns when ctx ends, and leaves it
+// behind.
 func await[T any](ctx context.Context, mayHang bool, do func() (T, error)) (T, error) {
 	if !mayHang {
 		return do()

@@ -75,7 +75,8 @@ func (s *Store) CheckTokens(ctx context.Context) error {
 }
 
 func without(all, some []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(t string) bool { return slices.Contains(some, t) })
+	listed := func(token string) bool { return slices.Contains(some, token) }
+	return slices.DeleteFunc(slices.Clone(all), listed)
 }
 
 // Renew replaces the store's token, and looks for those of other disks. counts says that the time

@@ -20,7 +20,8 @@ import (
 // This file has the state in memory, and cold_open.go that on the disk. cold_serve.go has the
 // loops: cold_upload.go uploads, cold_cool.go deletes local files, cold_doubt.go compares the place
 // with the disk, cold_takein.go adopts unknown objects, cold_verify.go reads the place, and
-// cold_delete.go frees it. cold_read.go reads blocks, and cold_move.go brings them back to the disk.
+// cold_delete.go frees it. cold_read.go reads blocks, and cold_move.go brings them back to the
+// disk.
 
 // RetiredRounds is the number of hourly rounds for which the place keeps an empty pack. That is
 // eight days, because snapshots of disks last seven.
@@ -32,7 +33,8 @@ var (
 	ErrCannotRead error = cannotReadError{}
 	// ErrCold refuses a read that would need the place.
 	ErrCold = errors.New("the block is in a cold pack")
-	// ErrPlaceFull is the part of an error of Options.Admit that tells a write not to wait for uploads.
+	// ErrPlaceFull is the part of an error of Options.Admit that tells a write not to wait for
+	// uploads.
 	ErrPlaceFull = errors.New("the cold place is full")
 )
 
@@ -90,7 +92,7 @@ type coldPacks struct {
 	buffers sync.Pool // of *[]byte, for whole packs
 
 	reads, cacheHits, revivals atomic.Int64
-	deleted, waiting           atomic.Int64    // local files so far, and writers that wait for the next
+	deleted, waiting           atomic.Int64    // local files; writers that wait for the next
 	changed                    syncs.Broadcast // a file has gone, or the health has changed
 	recovered                  syncs.Broadcast // a doubt has ended
 

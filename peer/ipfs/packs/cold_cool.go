@@ -13,8 +13,8 @@ import (
 // This file deletes the local files of uploaded packs, and lets writers wait for that.
 
 // errExpires keeps the local files while the bucket would delete their objects.
-var errExpires = errors.New("the bucket has a rule that deletes objects after a time, so all packs " +
-	"stay on the disk; remove that rule, or limit it to old versions")
+var errExpires = errors.New("the bucket has a rule that deletes objects after a time, so all " +
+	"packs stay on the disk; remove that rule, or limit it to old versions")
 
 // uploadedFiles returns the uploaded packs that still have a local file, oldest first.
 func (s *Store) uploadedFiles() []*pack {
@@ -220,13 +220,15 @@ func (s *Store) awaitDisk(ctx context.Context, deleted int64) bool {
 // expectsDeletion reports whether a local file will go, if the place keeps working.
 func (s *Store) expectsDeletion() bool {
 	h := s.cold.currentHealth()
-	if !h.serving || h.doubt != nil || h.failures[renewing] != nil || h.failures[cooling] != nil {
+	unproven := !h.proven && h.failures[renewing] != nil
+	if !h.serving || h.doubt != nil || unproven || h.failures[cooling] != nil {
 		return false
 	}
+	uploads := h.failures[renewing] == nil && h.failures[uploading] == nil
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.packs {
-		if p.object != nil || h.failures[uploading] == nil && s.awaitsUpload(p) {
+		if p.object != nil || uploads && s.awaitsUpload(p) {
 			return true
 		}
 	}

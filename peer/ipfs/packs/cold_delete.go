@@ -19,7 +19,8 @@ import (
 )
 
 // This is the only file that deletes objects. It waits for RetiredRounds twice over: since the pack
-// became empty, for snapshots of this disk, and since the last sign of another disk with this store.
+// became empty, for snapshots of this disk, and since the last sign of another disk with this
+// store.
 
 const (
 	// coldWaste is the share of removed blocks from which an uploaded pack is rewritten.

@@ -74,7 +74,8 @@ func (c *coldPacks) intact() bool {
 	return c.totals.absent == 0 && (c.health.doubt == nil || c.totals.cold == 0)
 }
 
-// probe finds out whether the place works, and lists it if that is due. Only one goroutine calls it.
+// probe finds out whether the place works, and lists it if that is due. Only one goroutine calls
+// it.
 func (s *Store) probe(ctx context.Context) error {
 	c := s.cold
 	err := c.readAny(ctx)
@@ -138,8 +139,8 @@ func (c *coldPacks) lockListing(ctx context.Context) (unlock func(), err error) 
 	return func() { <-c.listing }, nil
 }
 
-// ListCold compares the packs in the place with those that the disk knows. It marks the missing ones
-// as absent, and takes in the unknown ones. Without a place it does nothing.
+// ListCold compares the packs in the place with those that the disk knows. It marks the missing
+// ones as absent, and takes in the unknown ones. Without a place it does nothing.
 func (s *Store) ListCold(ctx context.Context) error {
 	if s.cold == nil {
 		return nil

@@ -1,7 +1,6 @@
 package packs
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -63,8 +62,8 @@ func (d *modelDisk) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // TestModelOfThePlace writes, collects, uploads and deletes at random, with outages, power cuts
-// between any two steps, restored disks, and running copies of a disk. No disk may lose a block, and
-// no object may stay that none needs. UNDERLAY_SEED replays a run.
+// between any two steps, restored disks, and running copies of a disk. No disk may lose a block,
+// and no object may stay that none needs. UNDERLAY_SEED replays a run.
 func TestModelOfThePlace(t *testing.T) {
 	seed := testkit.Seed(t)
 	for run := range uint64(testkit.Scaled(2, 300)) {
@@ -240,8 +239,7 @@ func (m *placeModel) check(when string, disks ...*modelDisk) {
 		d.steps = math.MaxInt
 		d.probes(1)
 		for n := range d.needed {
-			if _, err := d.Read(context.Background(), m.all[n].Hash, ReadOptions{Class: Cached}); err != nil &&
-				!d.dead.Load() {
+			if _, err := d.Get(Cached, m.all[n].Hash); err != nil && !d.dead.Load() {
 				m.losses = append(m.losses, fmt.Sprintf("hour %d, %s: block %d: %v", m.hour, when, n, err))
 			}
 		}

@@ -44,7 +44,7 @@ func (s *Store) ServeCold(ctx context.Context, hooks ColdHooks) {
 	if c == nil {
 		return
 	}
-	c.setHealth(func(h *coldHealth) { h.serving = true })
+	c.setHealth(func(h *coldHealth) { h.serving, h.proven = true, c.totals.cold > 0 })
 	defer c.setHealth(func(h *coldHealth) { h.serving, h.renewed = false, false })
 	var running sync.WaitGroup
 	for range uploaders {
@@ -62,8 +62,9 @@ func (s *Store) ServeCold(ctx context.Context, hooks ColdHooks) {
 	running.Wait()
 }
 
-// drain calls next while it finds work. It rests while the place is in doubt or unchecked. A failure
-// shows in ColdStatus, and not in the loop: a bucket that all peers share must not stall them.
+// drain calls next while it finds work. It rests while the place is in doubt or unchecked. A
+// failure shows in ColdStatus, and not in the loop: a bucket that all peers share must not stall
+// them.
 func (s *Store) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake <-chan struct{},
 	next func(context.Context) (bool, error)) {
 	defer loop.Stop()

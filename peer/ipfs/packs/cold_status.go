@@ -24,7 +24,7 @@ const (
 type coldHealth struct {
 	serving  bool // ServeCold runs
 	renewed  bool // the last token was written, so the key may write, list and delete
-	proven   bool // renewed was true once, which is enough for files to go
+	proven   bool // renewed was once true, which is enough for files to go
 	failures [coldTasks]error
 
 	doubt        error
@@ -85,7 +85,8 @@ type ColdStatus struct {
 	Doubt error
 	// Failure is the reason why uploads, rounds or the deletion of local files fail or wait, or nil.
 	Failure error
-	// Expires says that the bucket will delete objects, and OtherDisk that another disk uses the store.
+	// Expires says that the bucket will delete objects, and OtherDisk that another disk uses the
+	// store.
 	Expires, OtherDisk bool
 
 	Round uint64 // the completed rounds, across restarts

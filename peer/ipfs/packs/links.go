@@ -69,5 +69,6 @@ func isCBORWithLinks(data []byte) bool {
 }
 
 func isJSONWithLinks(data []byte) bool {
-	return len(data) > 0 && (data[0] == '{' || data[0] == '[') && bytes.Contains(data, []byte(`{"/":"`))
+	return len(data) > 0 && (data[0] == '{' || data[0] == '[') &&
+		bytes.Contains(data, []byte(`{"/":"`))
 }

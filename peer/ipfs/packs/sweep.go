@@ -167,8 +167,8 @@ func (s *Store) Measure(ctx context.Context, g Garbage,
 }
 
 // Free removes the garbage of the oldest packs of kept blocks, until the given bytes are free. It
-// returns the number of freed bytes. With a place it removes all garbage, because either the disk or
-// the place may be short, and each has its own packs.
+// returns the number of freed bytes. With a place it removes all garbage, because either the disk
+// or the place may be short, and each has its own packs.
 func (s *Store) Free(ctx context.Context, g Garbage, bytes int64) (freed int64, err error) {
 	s.mu.Lock()
 	err = s.rotate()
