@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -29,16 +30,17 @@ func TestColdBucket(t *testing.T) {
 		}
 	}
 	const deleted = "map[AbortIncompleteMultipartUpload:map[DaysAfterInitiation:2] " +
-		"ExpiredObjectDeleteMarker:true Id:deleted NoncurrentVersionExpiration:map[NoncurrentDays:30] " +
-		"Status:Enabled]"
+		"ExpiredObjectDeleteMarker:true Id:deleted " +
+		"NoncurrentVersionExpiration:map[NoncurrentDays:30] Status:Enabled]"
 	const tiering = "map[Id:tiering Status:%s " +
 		"Transitions:[map[StorageClass:INTELLIGENT_TIERING TransitionInDays:0]]]"
 	for class, status := range map[string]string{"standard": "Disabled", "tiering": "Enabled"} {
 		made := evaluate(t, tmpl, map[string]string{"Class": class, "PeerRoleArn": "role"}).resources()
 		for what, tt := range map[string]struct{ got, want any }{
 			"versions": {at(made["Bucket"], "VersioningConfiguration", "Status"), "Enabled"},
-			"public":   {at(made["Bucket"], "PublicAccessBlockConfiguration", "BlockPublicPolicy"), true},
-			"archive":  {at(made["Bucket"], "IntelligentTieringConfigurations"), nil},
+			"public": {at(made["Bucket"], "PublicAccessBlockConfiguration", "BlockPublicPolicy"),
+				true},
+			"archive": {at(made["Bucket"], "IntelligentTieringConfigurations"), nil},
 			"rules": {at(made["Bucket"], "LifecycleConfiguration", "Rules"),
 				[]string{deleted, fmt.Sprintf(tiering, status)}},
 			"access": {describeAccess(made["Access"]),
@@ -52,6 +54,26 @@ func TestColdBucket(t *testing.T) {
 			if got := at(s, "Principal"); !equal(got, "map[AWS:role]") {
 				t.Errorf("the bucket is open to %v", got)
 			}
+		}
+	}
+}
+
+// A restored snapshot needs the objects that were in use when it was taken. The oldest snapshot goes
+// when the next one is complete, which may take hours.
+func TestRetiredPacksOutlastSnapshots(t *testing.T) {
+	const spareHours = 12
+	policy := readTemplate(t, "cluster.yaml").Resources["Snapshots"].Properties
+	schedules := list(at(policy, "PolicyDetails", "Schedules"))
+	if len(schedules) == 0 {
+		t.Fatal("the stack has no schedule of snapshots")
+	}
+	for _, s := range schedules {
+		every, _ := at(s, "CreateRule", "Interval").(int)
+		count, _ := at(s, "RetainRule", "Count").(int)
+		if at(s, "CreateRule", "IntervalUnit") != "HOURS" || every*count == 0 ||
+			every*count+spareHours > packs.RetiredRounds {
+			t.Errorf("the snapshots of %v may outlast the %d hours of a retired pack", s,
+				packs.RetiredRounds)
 		}
 	}
 }
