@@ -42,7 +42,8 @@ func (g *Gateway) sources(o Options, cfg *config.Config,
 	c.Blocks = c.ReadAhead.Blocks
 	c.ForBlocks = o.ForBlocks
 	c.WithoutGateways = o.WithoutGateways
-	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: o.Cold.local(c.Blocks.Blockstore()),
+	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock,
+		Local:  o.Cold.local(c.Blocks.Blockstore()),
 		Memory: o.CacheBytes, Timeout: o.Limits.RetrievalTimeout, Background: g.background,
 		Generation: func() uint64 { return o.Policy.Generation() + o.Removals() }}) // both only grow
 

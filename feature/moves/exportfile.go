@@ -289,7 +289,7 @@ func (r *run) memberReader(ctx context.Context) (func(cid.Cid) (blocks.Block, er
 		if errors.Is(err, packs.ErrCannotRead) {
 			return nil, err
 		}
-		// After another error the block counts as unavailable. The caller's walk notices a cancelled ctx.
+		// After other errors the block is unavailable. The caller's walk notices a cancelled ctx.
 		return b, nil
 	}, nil
 }

@@ -34,8 +34,8 @@ type Options struct {
 	Cold *packs.ColdOptions
 	// Traffic paces and counts the Bitswap replies to other nodes than the members'. May be nil.
 	Traffic *traffic.Meter
-	// OnPutError receives the error from a failed block write or cold read, with the request's context,
-	// because kubo returns only its text. May be nil.
+	// OnPutError receives the error from a failed block write or cold read, with the request's
+	// context, because kubo returns only its text. May be nil.
 	OnPutError func(context.Context, error) error
 
 	// BuildConfig returns the content of kubo's configuration file, made from the default
