@@ -113,12 +113,19 @@ func TestPowerCuts(t *testing.T) {
 func startOnDisks(t *testing.T) (*Cluster, map[string]*disk) {
 	t.Helper()
 	dir := t.TempDir()
+	disks := makeDisks(t, dir, diskSize)
+	return Start(t, "--dir", dir), disks
+}
+
+// makeDisks mounts a disk on the data directory of each of three peers in dir.
+func makeDisks(t *testing.T, dir string, size int64) map[string]*disk {
+	t.Helper()
 	disks := make(map[string]*disk)
 	for _, name := range []string{"peer1", "peer2", "peer3"} {
 		disks[name] = newDisk(t, filepath.Join(dir, name+".image"), filepath.Join(dir, name, "data"),
-			diskSize)
+			size)
 	}
-	return Start(t, "--dir", dir), disks
+	return disks
 }
 
 // powerCut strikes one peer and all peers in turn, after a random number of writes.

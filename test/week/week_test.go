@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
 // shape is a kind of cluster, with the faults that strike it. None has a configured admin token.
@@ -26,6 +27,7 @@ type shape struct {
 	tenants bool
 	faults  []fault
 	brief   bool // it is part of `make check` too
+	cold    bool // most packs are only in a bucket
 }
 
 const everyPeer = -1
@@ -37,9 +39,10 @@ func shapes() []shape {
 	}
 	all := append(slices.Clip(crashes), shrinkDisks)
 	return []shape{
-		{"three peers", 3, everyPeer, false, crashes, true},
-		{"five peers, two copies, small disks, tenants", 5, 2, true, all, true},
-		{"four peers, two copies, small disks", 4, 2, false, all, false},
+		{"three peers", 3, everyPeer, false, crashes, true, false},
+		{"five peers, two copies, small disks, tenants", 5, 2, true, all, true, false},
+		{"four peers, two copies, small disks", 4, 2, false, all, false, false},
+		{"three peers, two copies, cold packs", 3, 2, false, coldFaults(), false, true},
 	}
 }
 
@@ -57,7 +60,7 @@ func TestWeek(t *testing.T) {
 			r.live(length)
 			r.finish()
 			switch {
-			case s.copies == everyPeer:
+			case s.copies == everyPeer, s.cold:
 			case testkit.FaultMode(): // by now the index alone takes much of a small disk
 				t.Run("shared blocks", func(t *testing.T) { start(t, s).shareBlocks() })
 			default:
@@ -89,7 +92,8 @@ type run struct {
 	seed    uint64
 	ctx     context.Context // ends at the first violation
 	cancel  context.CancelFunc
-	cluster *itest.Cluster // only the operator may use it while workers run
+	cluster *itest.Cluster   // only the operator may use it while workers run
+	bucket  *storetest.Store // for cold packs
 	journal *journal
 	pace    time.Duration // the mean pause of a worker between two steps
 
@@ -117,11 +121,13 @@ func start(t *testing.T, s shape) *run {
 	}
 	r.ctx, r.cancel = context.WithCancel(t.Context())
 	r.down.Store(anyPeer)
-	settings := filepath.Join(t.TempDir(), "settings.yaml")
-	r.must(os.WriteFile(settings, fmt.Appendf(nil,
-		"cluster: {replication_min: %d, replication_max: %[1]d}", s.copies), 0o600))
-	r.cluster = itest.Start(t, "--peers", strconv.Itoa(s.peers), "--config", settings,
-		"--dir", t.ArtifactDir())
+	settings := fmt.Sprintf("cluster: {replication_min: %d, replication_max: %[1]d}\n", s.copies)
+	args := []string{"--peers", strconv.Itoa(s.peers), "--dir", t.ArtifactDir()}
+	if s.cold {
+		r.startCold(settings, args)
+	} else {
+		r.cluster = itest.Start(t, append(args, "--config", testkit.TempFile(t, "s.yaml", settings))...)
+	}
 	r.journal = newJournal()
 	t.Cleanup(func() {
 		t.Log(r.journal.summary())
