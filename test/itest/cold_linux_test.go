@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -105,8 +104,10 @@ func TestTenGibibytesOnSmallDisks(t *testing.T) {
 	lost := c.Peers[2]
 	store := c.storeOf(lost)
 	c.Kill(lost)
-	Eventually(t, time.Minute, disks[lost.Name].unmount)
-	newDisk(t, disks[lost.Name].image, filepath.Join(lost.dir, "data"), 1<<30)
+	d := disks[lost.Name]
+	Eventually(t, time.Minute, d.unmount)
+	d.command("mkfs.ext4", "-q", "-F", d.image)
+	d.mount()
 	for n, f := range all {
 		f.expectAt(t, c.Peers[n%2])
 	}
