@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -54,9 +55,13 @@ func (a *filesAPI) runOnView(r *http.Request, req *cmds.Request, res cmds.Respon
 	if lists { // a list is complete before it is sent, so a slow client delays nobody
 		res = beforeEmit{res, func() { release(); endTurn() }}
 	}
-	return run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
+	err = run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
 		return a.nodeWithRoot(r, root), nil
 	}))
+	if errors.Is(err, packs.ErrCannotRead) { // a view reads with a context of its own
+		return NoteFailure(ctx, err)
+	}
+	return err
 }
 
 // beforeEmit calls a function before each value of a response.

@@ -2,7 +2,6 @@ package cold
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -31,7 +30,7 @@ func (p *Place) read(ctx context.Context, slots chan struct{}, name string, offs
 		} else {
 			n, err = f.ReadAt(ctx, name, got.data, offset)
 		}
-		if n < length && errors.Is(err, io.EOF) {
+		if n < length && err == io.EOF { // a closed connection wraps that error too
 			err = fmt.Errorf("it is too short: %w", fs.ErrNotExist)
 		}
 		return got, err
