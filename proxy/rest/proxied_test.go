@@ -47,7 +47,7 @@ func TestRESTStreamsBehindAProxy(t *testing.T) {
 		inner := serve(t, f, func(o *Options) {
 			o.Peers = proxytest.NewNetwork().Join(t, "one")
 			o.Backups = failingBackups{part: c.backup, err: f.fail}
-			o.Verify = func(_ context.Context, _ bool, report func(api.BlockCheck)) error {
+			o.Verify = func(_ context.Context, _, _ bool, report func(api.BlockCheck)) error {
 				report(api.BlockCheck{})
 				return f.fail
 			}

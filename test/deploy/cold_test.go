@@ -58,8 +58,8 @@ func TestColdBucket(t *testing.T) {
 	}
 }
 
-// A restored snapshot needs the objects that were in use when it was taken. The oldest snapshot goes
-// when the next one is complete, which may take hours.
+// A restored snapshot needs the objects that were in use when it was taken. The oldest snapshot
+// goes when the next one is complete, which may take hours.
 func TestRetiredPacksOutlastSnapshots(t *testing.T) {
 	const spareHours = 12
 	policy := readTemplate(t, "cluster.yaml").Resources["Snapshots"].Properties

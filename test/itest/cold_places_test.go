@@ -15,7 +15,9 @@ func placeAt(t *testing.T, s testkit.S3Server) string {
 	return bucketPlace(s.Endpoint, s.Key, s.Secret)
 }
 
-func placeAtMinIO(t *testing.T) string { return placeAt(t, testkit.S3Server(testkit.StartMinIO(t))) }
+func placeAtMinIO(t *testing.T) string {
+	return placeAt(t, testkit.S3Server(testkit.StartMinIO(t)))
+}
 
 // TestColdPlaces makes every kind of request to real servers, and to a directory.
 func TestColdPlaces(t *testing.T) {

@@ -55,7 +55,8 @@ func withColdPlace(t *testing.T, c *Cluster) *coldCluster {
 	return &coldCluster{Cluster: c, t: t, user: user, content: make(map[string][]byte)}
 }
 
-func startColdIn(t *testing.T, pace ColdPace, bucket *storetest.Store, args ...string) *coldCluster {
+func startColdIn(t *testing.T, pace ColdPace, bucket *storetest.Store,
+	args ...string) *coldCluster {
 	t.Helper()
 	c := startCold(t, pace, bucketPlace(bucket.URL, storetest.Key, storetest.Secret), args...)
 	c.bucket = bucket
