@@ -48,6 +48,12 @@ func TestColdBlocksSurviveEveryKindOfStart(t *testing.T) {
 					t.Errorf("a walk would need the place: %v", err)
 				}
 				want(t, d.Store, all, len(all), "after the start")
+				if name == "lost index" { // only a listing tells which packs are absent
+					if d.status().Doubt == nil {
+						t.Error("it does not begin in doubt")
+					}
+					d.probes(1)
+				}
 				if !d.Intact() || d.status().Doubt != nil || d.Stats().Cold < 3*testPack {
 					t.Errorf("after the start: %+v, %+v", d.status(), d.Stats())
 				}
