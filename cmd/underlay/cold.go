@@ -90,8 +90,8 @@ func (d *daemon) openColdStores() {
 	}
 }
 
-// checkColdRoom fails while this peer's room is only that of its disk. A new mirror would keep that
-// as its limit.
+// checkColdRoom fails while this peer can use only its disk. A new mirror would keep the disk's
+// size as its limit.
 func (d *daemon) checkColdRoom(ctx context.Context) error {
 	if d.conf.Storage.Cold == "" {
 		return nil

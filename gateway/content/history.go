@@ -24,8 +24,8 @@ const (
 
 // findInHistory looks for the requested file in the recently replaced versions of the name, for
 // pages that were opened before. If it finds the file, that version becomes the request's root.
-// A link that somebody follows gets nothing, and neither does a preview. The error is that of a
-// held block that cannot be read now.
+// A link that somebody follows gets nothing, and neither does a preview. It returns an error if a
+// stored block cannot be read now.
 func (cr *contentRequest) findInHistory() (_ resolvedPath, found bool, _ error) {
 	if cr.name.Preview || cr.isNavigation() {
 		return resolvedPath{}, false, nil

@@ -88,7 +88,7 @@ func (cr *contentRequest) findRoot() error {
 }
 
 // isInCluster reports whether the cluster holds the path and the first block at its end. Clients
-// see all peers as one gateway, so that counts as cached. The error is that of a held block that
+// see all peers as one gateway, so that counts as cached. It returns an error if a stored block
 // cannot be read now.
 func (cr *contentRequest) isInCluster() (bool, error) {
 	defer cr.meter.observeCall("IsCached", time.Now(), nil)

@@ -211,7 +211,7 @@ func byPlace(o api.Overview) [][]api.PeerOverview {
 	return slices.Collect(maps.Values(groups))
 }
 
-// describe decides who uses a store.
+// describe returns a store with the member or the cluster that uses it.
 func describe(info storeInfo, place, cluster string, o api.Overview) api.ColdStore {
 	store := api.ColdStore{ID: info.ID, Place: place, Peer: info.Peer, Packs: info.Packs,
 		Bytes: info.Bytes, Active: info.LastToken}

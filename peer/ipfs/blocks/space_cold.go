@@ -18,7 +18,7 @@ const (
 	// uploaded. Packs are smaller than usual if need be.
 	leastPacks               = 8
 	minPackSize, maxPackSize = 1 << 20, 64 << 20
-	// drainingPacks is the number of packs for which a disk needs space beside what never leaves it.
+	// drainingPacks is the number of packs that must fit beside the index and the blocks with links.
 	drainingPacks = 2
 )
 
