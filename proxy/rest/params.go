@@ -33,7 +33,7 @@ func parameters() []string {
 
 // allParameters lists the parameters of all routes.
 func allParameters() []string {
-	return append(parameters(), "at", "base", "bucket", "meta-", "pin", member.Parameter)
+	return append(parameters(), "at", "base", "bucket", "cold", "meta-", "pin", member.Parameter)
 }
 
 func cidParam(r *http.Request) (clusterapi.Cid, error) {
