@@ -53,7 +53,7 @@ func (m *packMaintainer) checkWhenDue(ctx context.Context, u MaintenanceHooks) e
 	return err
 }
 
-// doubtState is what the last call of checkWhenDue has found.
+// doubtState is the result of the last call of checkWhenDue.
 type doubtState struct {
 	seen   bool // the place was in doubt
 	unread bool // a block with links was only in the place, which did not send it

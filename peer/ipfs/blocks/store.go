@@ -245,7 +245,7 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 // Migrating reports whether some blocks are still in an earlier format, which Sweep does not see.
 func (s *Store) Migrating() bool { return s.migration.Active() }
 
-// DiskUsage returns how many bytes the blocks take, with those that are only in cold packs.
+// DiskUsage returns the size of all blocks, including the cold ones.
 func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
 	older, err := s.migration.Usage(ctx)
 	if err != nil {

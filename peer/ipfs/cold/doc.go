@@ -1,5 +1,5 @@
 // Package cold talks to the place in which peers keep their cold packs: a bucket or a directory. It
-// knows objects, and nothing of the blocks in them; package packs decides what goes there.
+// stores whole objects and reads ranges of them. Package packs selects the packs to upload.
 //
 // Each folder of packs is a store with a random ID, and uses only its own prefix:
 //

@@ -18,7 +18,7 @@ import (
 // is not lost with a damaged file.
 const dirPrefix, stateName = "cold-", "state.json"
 
-// state is what a disk remembers about its store. It goes back in time with the disk.
+// state is the local record of a store. A restored disk has an older one.
 type state struct {
 	// Place is the address of the place that has the store's marker; empty: none has it yet.
 	Place string `json:"place,omitempty"`

@@ -25,8 +25,8 @@ const (
 	maxListBytes = 16 << 20
 )
 
-// Store is the prefix of one folder of packs, and what the disk remembers about it. Its methods may
-// be called from any goroutine.
+// Store is the prefix of one folder of packs, with its local record. Its methods may be
+// called from any goroutine.
 type Store struct {
 	place   *Place
 	id      string
