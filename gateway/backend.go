@@ -43,7 +43,7 @@ func (g *Gateway) sources(o Options, cfg *config.Config,
 	c.ForBlocks = o.ForBlocks
 	c.WithoutGateways = o.WithoutGateways
 	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock,
-		Local:  o.Cold.local(c.Blocks.Blockstore()),
+		Local: o.Cold.local(c.Blocks.Blockstore()), Distant: o.Cold.Hints != nil,
 		Memory: o.CacheBytes, Timeout: o.Limits.RetrievalTimeout, Background: g.background,
 		Generation: func() uint64 { return o.Policy.Generation() + o.Removals() }}) // both only grow
 

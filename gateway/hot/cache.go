@@ -33,6 +33,8 @@ const (
 type Options struct {
 	Fetch getBlock // from the disk, or failing that from other peers
 	Local getBlock // from the disk only
+	// Distant says that stored blocks may take a request to a bucket, so streams read further ahead.
+	Distant bool
 
 	// Memory is the size of the cache in bytes; 0: defaultMemory; negative: nothing is cached.
 	Memory int64

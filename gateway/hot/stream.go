@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -13,8 +14,10 @@ import (
 )
 
 const (
-	// readAheadWindow is the maximum number of bytes that a request reads ahead.
-	readAheadWindow = 4 << 20
+	// readAheadWindow is the maximum number of bytes that a request reads ahead. With
+	// Options.Distant it grows up to widestWindow, after each wait that exceeds longWait.
+	readAheadWindow, widestWindow = 4 << 20, 12 << 20
+	longWait                      = 5 * time.Millisecond
 	// largestBlock is the largest part of a file that can be a single block.
 	largestBlock = 2 << 20
 	// innerSize is the assumed size of an inner node.
@@ -34,6 +37,7 @@ type stream struct {
 	readAheadEnd   int64 // reading ahead ends here
 	queue          []item
 	readAheadBytes int64 // bytes being read ahead
+	widened        int64 // bytes by which the window has grown
 
 	ctx     context.Context
 	cancel  context.CancelFunc // nil: nothing was read ahead yet
@@ -153,15 +157,28 @@ func (s *stream) read(p *part) (*Node, error) {
 		s.fillWindow()
 		return s.getNext(s.ctx, p.cid, s.keep)
 	}
-	select {
-	case <-p.done:
-	case <-s.ctx.Done():
-		return nil, s.ctx.Err()
+	if err := s.await(p); err != nil {
+		return nil, err
 	}
 	s.cache.readAheadBytes.Add(-p.memoryCost())
 	s.readAheadBytes -= p.memoryCost()
 	s.fillWindow() // replaces the used part
 	return p.node, p.err
+}
+
+// await waits for a part that is read ahead. A long wait shows that the visitor takes more than the
+// window supplies, so slow visitors never widen it.
+func (s *stream) await(p *part) error {
+	began := time.Now()
+	select {
+	case <-p.done:
+	case <-s.ctx.Done():
+		return s.ctx.Err()
+	}
+	if s.cache.o.Distant && time.Since(began) > longWait {
+		s.widened = min(s.widened+readAheadWindow, widestWindow-readAheadWindow)
+	}
+	return nil
 }
 
 // fillWindow reads the following parts ahead, within the limits of this stream and of all streams
@@ -195,9 +212,14 @@ func (s *stream) fillWindow() {
 	}
 }
 
-// allows reports whether the part may be read ahead.
+// allows reports whether the part may be read ahead. Widened windows leave half of the memory for
+// reading ahead to the other streams.
 func (s *stream) allows(p *part) bool {
-	return p.from < s.readAheadEnd && s.readAheadBytes+p.memoryCost() <= readAheadWindow
+	window := int64(readAheadWindow)
+	if s.widened > 0 && s.cache.readAheadBytes.Load() < s.cache.maxReadAhead/2 {
+		window += s.widened
+	}
+	return p.from < s.readAheadEnd && s.readAheadBytes+p.memoryCost() <= window
 }
 
 func (s *stream) readAhead(p *part) {

@@ -134,6 +134,38 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 	})
 }
 
+// A window grows only with distant blocks, for a visitor who waits, and within half of the memory
+// for all windows.
+func TestWindowGrowsForAVisitorWhoWaits(t *testing.T) {
+	const delay = 30 * time.Millisecond
+	content, store := testkit.Noise(1, 32<<20), mdtest.Bserv()
+	whole := Part{Root: file(t, store, content, true), Size: 32 << 20, Length: 32 << 20}
+	for name, tc := range map[string]struct {
+		distant      bool
+		pause        time.Duration // of the visitor, after each block
+		memory, want int64
+	}{
+		"waiting visitor": {true, 0, 256 << 20, widestWindow},
+		"slow visitor":    {true, delay, 256 << 20, readAheadWindow},
+		"little memory":   {true, 0, 12 << 20 * readAheadShare, 6 << 20},
+		"no cold packs":   {false, 0, 256 << 20, readAheadWindow},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCache(&remoteBlocks{inner: store, delay: delay}, tc.memory)
+			c.o.Distant = tc.distant
+			var most int64
+			testkit.Must(t, c.Read(t.Context(), whole, func([]byte) error {
+				most = max(most, c.readAheadBytes.Load())
+				time.Sleep(tc.pause)
+				return nil
+			}))
+			if most != tc.want {
+				t.Errorf("%s: %d bytes are read ahead, want %d", name, most, tc.want)
+			}
+		})
+	}
+}
+
 // A range reads only its own blocks and those above them.
 func TestRangeReadsWhatItNeeds(t *testing.T) {
 	content := testkit.Noise(2, 100<<20)
