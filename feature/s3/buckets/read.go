@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	pool "github.com/libp2p/go-buffer-pool"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/coldread"
@@ -25,7 +26,10 @@ const (
 	readAhead = 8
 	// hintedLeaves is the number of leaves that are hinted ahead, from the first cold one on.
 	hintedLeaves = 8 << 20 / leafBytes
-	// fetchTimeout bounds the wait for one batch of up to readAhead leaves.
+	// wideReaders is the number of readers that fetch hintedLeaves together. With cold packs, a
+	// member takes a request to its bucket for each batch.
+	wideReaders = 8
+	// fetchTimeout bounds the wait for one batch of leaves.
 	fetchTimeout = time.Minute
 )
 
@@ -35,9 +39,11 @@ type reader struct {
 	end        context.CancelFunc
 	dag        ipld.NodeGetter
 	cold       *coldread.Reads
-	hinted     []leafPart // the next leaves, which precede those in todo
-	todo       []fileNode // a stack of the DAG nodes still to read; the next one is last
-	skip, left int64      // bytes to skip before the range; bytes left in the range
+	wide       *semaphore.Weighted // see wideReaders
+	isWide     bool                // it holds a unit of wide
+	hinted     []leafPart          // the next leaves, which precede those in todo
+	todo       []fileNode          // a stack of the DAG nodes still to read; the next one is last
+	skip, left int64               // bytes to skip before the range; bytes left in the range
 	key        contentKey
 	ready      []leafRange
 	buffer     []byte // a pooled buffer for the current leaf, if it was read locally
@@ -59,7 +65,7 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 	if err != nil {
 		return nil, fmt.Errorf("read an object in %s: %w", b.Name, err)
 	}
-	r := &reader{skip: from, left: length, key: key, cold: b.s.o.Cold}
+	r := &reader{skip: from, left: length, key: key, cold: b.s.o.Cold, wide: b.s.wideReaders}
 	for _, file := range slices.Backward(files) {
 		c, err := cid.Decode(file.Cid)
 		if err != nil {
@@ -195,10 +201,18 @@ func (r *reader) readLeaf(p leafPart) error {
 	return r.addReady(leaf, p)
 }
 
-// fetchLeaves fetches the next leaves together, up to readAhead of them.
+// batchSize returns the number of leaves to fetch together.
+func (r *reader) batchSize() int {
+	if r.isWide = r.isWide || r.cold.Enabled() && r.wide.TryAcquire(1); r.isWide {
+		return hintedLeaves
+	}
+	return readAhead
+}
+
+// fetchLeaves fetches the next leaves together.
 func (r *reader) fetchLeaves(first leafPart) error {
 	cids, parts := []cid.Cid{first.cid}, []leafPart{first}
-	for r.left > 0 && len(cids) < readAhead {
+	for size := r.batchSize(); r.left > 0 && len(cids) < size; {
 		leaf, err := r.next()
 		if err != nil {
 			return err
@@ -263,6 +277,9 @@ func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
 func (r *reader) Close() error {
 	r.end()
 	pool.Put(r.buffer)
-	r.buffer, r.ready = nil, nil
+	if r.isWide {
+		r.wide.Release(1)
+	}
+	r.buffer, r.ready, r.isWide = nil, nil, false
 	return nil
 }

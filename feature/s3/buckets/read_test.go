@@ -3,13 +3,16 @@ package buckets
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"testing"
 
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -54,4 +57,34 @@ func TestOnlyFetchedLeavesAreReadAhead(t *testing.T) {
 			}
 		}
 	}
+}
+
+// noColdBlocks is the index of a peer with cold packs that lacks the content.
+type noColdBlocks struct{ coldread.Index }
+
+func (noColdBlocks) ColdSize(multihash.Multihash) (int, bool) { return 0, false }
+
+func TestWithColdPacksAFewReadersFetchMore(t *testing.T) {
+	t.Parallel()
+	store := OpenStore(t)
+	o := put(t, store.Make(t, "wide", Settings{}), Object{Key: "a"},
+		string(testkit.Noise(0, (1+hintedLeaves)*leafBytes)))
+	dag, options := &partlyLocalDAG{NodeGetter: store.o.DAG}, store.o
+	options.DAG, options.Cold = dag, coldread.New(noColdBlocks{}, nil)
+	bucket := &Bucket{s: New(options)}
+	open := func(want int) io.Closer {
+		dag.together = 0
+		r, err := bucket.Open(t.Context(), o.Content, 0, o.Size)
+		testkit.Must(t, err)
+		if _, err := io.CopyN(io.Discard, r, leafBytes+1); err != nil || dag.together != want {
+			t.Errorf("%d leaves were fetched together, want %d: %v", dag.together, want, err)
+		}
+		return r
+	}
+	first := open(hintedLeaves)
+	for range wideReaders - 1 {
+		defer open(hintedLeaves).Close()
+	}
+	testkit.Must(t, errors.Join(open(readAhead).Close(), first.Close()))
+	testkit.Must(t, open(hintedLeaves).Close())
 }

@@ -14,6 +14,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	ipld "github.com/ipfs/go-ipld-format"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/underlay/underlay/api"
@@ -60,6 +61,7 @@ type Store struct {
 	extraPins    uint64             // the constant maxExtraPins; tests lower it
 	preparing    singleflight.Group // merges concurrent calls of prepareReplacement
 	lastDecoded  atomic.Pointer[decodedBucket]
+	wideReaders  *semaphore.Weighted
 }
 
 // New returns the store.
@@ -67,7 +69,8 @@ func New(o Options) *Store {
 	checked, _ := lru.New[string, checkedDocuments](maxCachedFaults) // fails only if the size is 0
 	recent, _ := lru.New[string, *cachedBucket](maxCachedBuckets)
 	return &Store{o: o, faultCache: checked, bucketCache: recent, rewriteSlice: time.Second,
-		extraPins: maxExtraPins, buckets: records.Table[Settings]{State: o.State,
+		extraPins: maxExtraPins, wideReaders: semaphore.NewWeighted(wideReaders),
+		buckets: records.Table[Settings]{State: o.State,
 			Prefix: space.BucketSettings, Codec: settingsCodec()}}
 }
 
