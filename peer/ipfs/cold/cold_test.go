@@ -95,6 +95,26 @@ func TestFailingRoundsDoNotHeapUpTokens(t *testing.T) {
 	}
 }
 
+func TestAHintedReadEndsInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bucket := storetest.New(storetest.AWS())
+		s, name := storeIn(t, placeIn(bucket), Owner{}, make([]byte, maxAheadRanges))
+		bucket.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+			<-r.Context().Done()
+			return true
+		})
+		for offset := range uint32(maxAheadRanges) {
+			s.Hint(Range{name, offset, 1})
+			synctest.Wait()
+		}
+		began := time.Now()
+		_, err := s.Read(t.Context(), Range{name, maxAheadRanges - 1, 1})
+		if took := time.Since(began); err == nil || took > shortTimeout {
+			t.Errorf("got %v after %s", err, took)
+		}
+	})
+}
+
 func TestHintsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bucket := storetest.New(storetest.AWS())

@@ -70,8 +70,11 @@ func (s *Store) Read(ctx context.Context, r Range) ([]byte, error) {
 		data, _, err := s.readIn(ctx, s.place.reads, r)
 		return data, err
 	}
+	request := s.place.readRequest(nil, s.packPath(r.Name), int(r.Length))
 	select {
 	case <-f.done:
+	case <-time.After(request.timeout): // it may wait behind many other hints
+		return nil, s.place.explain(request, context.DeadlineExceeded)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -17,11 +17,15 @@ type part struct {
 	expires bool // a rule of the bucket will delete the object
 }
 
+func (p *Place) readRequest(slots chan struct{}, name string, length int) request {
+	return request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
+		bytes: length, timeout: timeoutFor(length), slots: slots}
+}
+
 // read reads a range of an object. An object that is too short counts as missing.
 func (p *Place) read(ctx context.Context, slots chan struct{}, name string, offset int64,
 	length int) (part, error) {
-	r := request{verb: "read", permission: "s3:GetObject", name: name, count: &p.counts.Get,
-		bytes: length, timeout: timeoutFor(length), slots: slots}
+	r := p.readRequest(slots, name, length)
 	return send(ctx, p, r, func(ctx context.Context, f folder.Direct) (got part, err error) {
 		got.data = make([]byte, length)
 		n := 0
