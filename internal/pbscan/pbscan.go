@@ -55,6 +55,27 @@ func Data(block []byte) (data []byte, ok bool) {
 	}
 }
 
+// IsLeaf reports whether a block is empty, or has only data.
+func IsLeaf(block []byte) bool {
+	_, rest, ok := cutBytes(block, nodeData)
+	return len(block) == 0 || ok && len(rest) == 0
+}
+
+// BeginsWithLink reports whether a block's first link has a CID. It also accepts the form of old
+// encoders, which put the data first.
+func BeginsWithLink(block []byte) bool {
+	if _, rest, ok := cutBytes(block, nodeData); ok {
+		block = rest
+	}
+	link, _, _ := cutBytes(block, nodeLink)
+	hash, _, ok := cutBytes(link, linkHash)
+	if !ok {
+		return false
+	}
+	_, err := cid.Cast(hash)
+	return err == nil
+}
+
 func parseLink(field []byte) (Link, bool) {
 	hash, rest, hasHash := cutBytes(field, linkHash)
 	name, rest, hasName := cutBytes(rest, linkName)

@@ -16,8 +16,7 @@ import (
 const (
 	// leastPacks is the number of packs that fit on a disk, so that some are written while others are
 	// uploaded. Packs are smaller than usual if need be.
-	leastPacks               = 8
-	minPackSize, maxPackSize = 1 << 20, 64 << 20
+	leastPacks, minPackSize = 8, 1 << 20
 	// drainingPacks is the number of packs that must fit beside the index and the blocks with links.
 	drainingPacks = 2
 )
@@ -36,7 +35,7 @@ func (s *spaceLimiter) coldOptions(o Options) *packs.ColdOptions {
 		room = min(room, volume.Size-minFree)
 	}
 	c := *o.Cold
-	c.PackSize = cmp.Or(c.PackSize, min(max(room/leastPacks, minPackSize), maxPackSize))
+	c.PackSize = cmp.Or(c.PackSize, min(max(room/leastPacks, minPackSize), packs.MaxPackSize))
 	c.DiskFree = func() (int64, error) {
 		free, _, err := s.diskFree()
 		return free, err

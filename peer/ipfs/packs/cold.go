@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/multiformats/go-multihash"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )
@@ -49,7 +50,7 @@ type ColdOptions struct {
 	Place *cold.Place
 	// Round is the time between two listings; 0: an hour. All other periods follow it.
 	Round time.Duration
-	// PackSize is the length of a full pack; 0: 64 MiB.
+	// PackSize is the length of a full pack; 0: MaxPackSize.
 	PackSize int64
 	// DiskFree returns how many more bytes of kept blocks the disk takes.
 	DiskFree func() (int64, error)
@@ -96,7 +97,8 @@ type coldPacks struct {
 	changed                    syncs.Broadcast // a file has gone, or the health has changed
 	recovered                  syncs.Broadcast // a doubt has ended
 
-	deleting int // files that are being deleted; Store.mu guards it
+	deleting   int                 // files that are being deleted; Store.mu guards it
+	lastRescue multihash.Multihash // where rescueSome continues
 
 	mu     sync.RWMutex     // follows Store.mu
 	packs  map[uint32]*pack // with an object; a change needs Store.mu too

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -162,67 +161,6 @@ func TestAnEmptiedPlaceIsFilledAgain(t *testing.T) {
 	}
 }
 
-func TestDamageNeedsTwoWrongAnswers(t *testing.T) {
-	d := withBucket(t)
-	all := d.putCold(1, 1)
-	key := d.objects("packs")[0]
-	content, _ := d.bucket.Get(key)
-	damaged := append([]byte(nil), content...)
-	damaged[500]++
-	d.bucket.Put(key, damaged)
-	var requests atomic.Int64
-	d.bucket.Intercept(func(http.ResponseWriter, *http.Request) bool {
-		if requests.Add(1) == 2 {
-			d.bucket.Put(key, content)
-		}
-		return false
-	})
-	want(t, d.Store, all, len(all), "after one wrong answer")
-	d.bucket.Put(key, damaged)
-	testkit.Must(t, d.VerifyCold(t.Context(), func(Progress) {}))
-	if missing := d.Stats().Missing; missing != 1 {
-		t.Errorf("verify has found %d damaged blocks", missing)
-	}
-	d.bucket.Put(key, content)
-	d.rounds(1)
-	want(t, d.Store, all, len(all), "after the object was restored")
-}
-
-func TestAnUnreadableObjectHoldsUpNoOther(t *testing.T) {
-	d := withBucket(t)
-	all := d.putCold(1, 2)
-	d.sweepAllBut(all[0], all[4])
-	d.free.Store(testPack)
-	first := d.cold.matching((*pack).isCold)[0].object.name
-	d.refuse(func(r *http.Request) bool { return strings.Contains(r.URL.Path, first) })
-	if err := d.tryRound(true); err == nil || !strings.Contains(err.Error(), first) {
-		t.Errorf("the round does not name it: %v", err)
-	}
-	if _, cold := d.ColdSize(all[4].Hash); cold {
-		t.Error("the next pack was not rewritten")
-	}
-}
-
-func TestADirectoryIsVerifiedLikeADisk(t *testing.T) {
-	for name, check := range map[string]func(*coldDisk) error{
-		"on request": func(d *coldDisk) error { return d.Verify(t.Context(), noThrottle, func(Progress) {}) },
-		"regularly": func(d *coldDisk) error {
-			d.cold.opts.Round = time.Microsecond
-			return errors.Join(d.scrubDirectory(t.Context(), 2*time.Microsecond),
-				d.scrubDirectory(t.Context(), 2*time.Microsecond))
-		},
-	} {
-		d := withDirectory(t)
-		d.putCold(1, 2)
-		for _, pack := range files(t, filepath.Join(d.place.Place, d.cold.store.ID(), "packs"), "") {
-			change(t, pack, 500, []byte("damage"))
-		}
-		if err := check(d); err != nil || d.Stats().Missing != 2 {
-			t.Errorf("%s: %v, %+v", name, err, d.Stats())
-		}
-	}
-}
-
 func TestNoFileGoesWhileThePlaceIsUnfit(t *testing.T) {
 	method := func(m string, listing bool) func(*coldDisk) {
 		return func(d *coldDisk) {
@@ -348,6 +286,25 @@ func TestWritesResumeWithTheEndOfADoubt(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		put(t, d.Store, Kept, blocks(t, 2, 2*testPack)...)
+	})
+}
+
+func TestFailedReadsHastenTheDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := withBucket(t)
+		all := d.putCold(1, 1)
+		serve(t, d)
+		time.Sleep(10 * time.Second)
+		d.goDown()
+		for range 15 {
+			if _, err := d.Get(Kept, all[0].Hash); !errors.Is(err, ErrCannotRead) {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		if d.status().Doubt == nil {
+			t.Error("the store still trusts its place")
+		}
 	})
 }
 

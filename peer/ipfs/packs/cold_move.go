@@ -66,13 +66,21 @@ func (s *Store) replaceFromObject(ctx context.Context, f packEntry) (bool, error
 	return true, nil
 }
 
-// rescueMissing tries up to limit damaged blocks once more in their objects. An operator may have
-// restored those, and no member may have another copy.
-func (s *Store) rescueMissing(ctx context.Context, limit int) error {
-	missing, err := s.Missing(nil, limit)
+// rescueSome gives the next few damaged blocks their turn. Only the loop of rounds calls it.
+func (s *Store) rescueSome(ctx context.Context) error {
+	missing, err := s.Missing(s.cold.lastRescue, rescuesPerRound)
 	if err != nil {
 		return err
 	}
+	if s.cold.lastRescue = nil; len(missing) == rescuesPerRound {
+		s.cold.lastRescue = missing[len(missing)-1].Hash
+	}
+	return s.rescueMissing(ctx, missing)
+}
+
+// rescueMissing tries damaged blocks once more in their objects. An operator may have restored
+// those, and no member may have another copy.
+func (s *Store) rescueMissing(ctx context.Context, missing []MissingBlock) error {
 	return eachObject(ctx, missing, func(m MissingBlock) error {
 		at, err := s.find(m.Hash)
 		if err == nil && at.damaged {

@@ -55,7 +55,7 @@ func (s *Store) openCold(sizes map[uint32]int64) error {
 	if err != nil {
 		return err
 	}
-	s.cold, s.fullAt = newColdPacks(*o, store), cmp.Or(o.PackSize, packSize)
+	s.cold, s.fullAt = newColdPacks(*o, store), cmp.Or(o.PackSize, MaxPackSize)
 	entries, err := os.ReadDir(store.Dir())
 	if err != nil {
 		return err

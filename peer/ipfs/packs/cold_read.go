@@ -63,7 +63,9 @@ func (s *Store) readObject(ctx context.Context, o *object, f packEntry) ([]byte,
 		data, _, err = c.store.ReadNow(ctx, o.rangeOf(f.at))
 	}
 	if err != nil {
-		c.listIfChanged(err)
+		if c.listIfChanged(err); ctx.Err() == nil {
+			syncs.Notify(c.probeNow) // until an outage is known, each read waits for its deadline
+		}
 		return nil, c.cannotRead(ctx, err)
 	}
 	if checksum(data) != f.at.sum {

@@ -161,6 +161,6 @@ func (s *Store) tend(ctx context.Context, hooks ColdHooks, counts bool, next tim
 		period = hooks.VerifyEvery()
 	}
 	// No step needs an earlier one, so a failure holds up none.
-	return cmp.Or(s.deleteRetired(ctx), s.sample(ctx), s.rescueMissing(ctx, rescuesPerRound),
+	return cmp.Or(s.deleteRetired(ctx), s.sample(ctx), s.rescueSome(ctx),
 		s.scrubDirectory(ctx, period), s.rewriteWasteful(ctx, next))
 }

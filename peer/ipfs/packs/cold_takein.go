@@ -110,7 +110,7 @@ func (s *Store) downloadList(ctx context.Context, o *object) ([]packEntry, error
 	if blocks, covers, err := decodeListOf(coldListMagic, raw); err == nil && covers == o.size {
 		return blocks, nil
 	}
-	if o.size > packSize+maxBlock {
+	if o.size > MaxPackSize+maxBlock {
 		return nil, nil // it is no pack
 	}
 	content, err := s.cold.store.Download(ctx, o.name, o.size)

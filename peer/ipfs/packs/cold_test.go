@@ -119,6 +119,8 @@ func TestMayHaveLinks(t *testing.T) {
 		"leaf":                {cid.DagProtobuf, leafOf(t, random).Data, false},
 		"leaf as raw":         {cid.Raw, leafOf(t, random).Data, false},
 		"folder":              {cid.DagProtobuf, folder, true},
+		"empty folder":        {cid.DagProtobuf, []byte{10, 2, 8, 1}, true},
+		"empty folder as raw": {cid.Raw, []byte{10, 2, 8, 1}, true},
 		"folder as raw":       {cid.Raw, folder, true},
 		"data first":          {cid.Raw, append([]byte{10, 2, 8, 1}, folder[:len(folder)-4]...), true},
 		"CBOR, which is read": {cid.DagCBOR, []byte{1}, true},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/underlay/underlay/internal/pbscan"
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )
 
@@ -133,7 +134,7 @@ func blockIn(content []byte, at location) (data []byte, intact bool) {
 }
 
 func withFlags(f packEntry, data []byte) packEntry {
-	f.at.leaf, f.at.links = isLeaf(data), mayHaveLinks(f.at.codec, data)
+	f.at.leaf, f.at.links = pbscan.IsLeaf(data), mayHaveLinks(f.at.codec, data)
 	return f
 }
 

@@ -13,13 +13,20 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// VerifyCold reads all cold packs from the place, and marks damaged blocks. It calls report after
-// each pack.
+// VerifyCold adds to Verify what only a place has: it lists the packs, tries damaged blocks again,
+// and reads all cold packs of a bucket. It calls report after each pack.
 func (s *Store) VerifyCold(ctx context.Context, report func(Progress)) error {
 	if err := s.ListCold(ctx); err != nil || s.cold == nil {
 		return err
 	}
-	rescueErr := s.rescueMissing(ctx, math.MaxInt)
+	missing, err := s.Missing(nil, math.MaxInt)
+	if err != nil {
+		return err
+	}
+	rescueErr := s.rescueMissing(ctx, missing)
+	if s.cold.opts.Place.IsDirectory() {
+		return rescueErr
+	}
 	all := s.cold.matching((*pack).isNeededCold)
 	var at Progress
 	for _, p := range all {

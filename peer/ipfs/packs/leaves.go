@@ -1,28 +1,18 @@
 package packs
 
 import (
-	"encoding/binary"
 	"errors"
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // With kubo's default CIDs, a leaf and a folder have the same codec. The index therefore remembers
 // which blocks have no links as dag-pb, so that a walk need not read them. A wrong entry would lose
 // the blocks below it. So it comes from the stored bytes alone, and never from the codec under
 // which they were put: one hash may be a raw block in one pin and a folder in another.
-
-// isLeaf reports whether data decodes as dag-pb without links. It is then empty, or nothing but the
-// field Data.
-func isLeaf(data []byte) bool {
-	const dataField = 1<<3 | 2 // protobuf's tag for field 1, with a length
-	if len(data) == 0 || data[0] != dataField {
-		return len(data) == 0
-	}
-	length, n := binary.Uvarint(data[1:])
-	return n > 0 && length == uint64(len(data)-1-n)
-}
 
 // IsLeaf reports whether c is of dag-pb, and its block is known to have no links.
 func (s *Store) IsLeaf(c cid.Cid) bool {
@@ -36,7 +26,7 @@ func (s *Store) IsLeaf(c cid.Cid) bool {
 // NoteLeaf records that a block has no links as dag-pb, if data shows that and is its stored copy.
 // Only entries that an earlier release, a crash or a rebuild has left need it.
 func (s *Store) NoteLeaf(hash multihash.Multihash, data []byte) error {
-	if !isLeaf(data) {
+	if !pbscan.IsLeaf(data) {
 		return nil
 	}
 	return s.flagLeaf(hash, checksum(data), len(data))

@@ -2,9 +2,10 @@ package packs
 
 import (
 	"bytes"
-	"encoding/binary"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // mayHaveLinks reports whether a walk may have to read a block, which therefore stays on the disk.
@@ -13,39 +14,20 @@ import (
 func mayHaveLinks(codec uint64, data []byte) bool {
 	switch codec {
 	case cid.Raw:
-		return isProtobufWithLinks(data) || isCBORWithLinks(data) || isJSONWithLinks(data)
+		return pbscan.BeginsWithLink(data) || isFolder(data) || isCBORWithLinks(data) ||
+			isJSONWithLinks(data)
 	case cid.DagProtobuf:
-		return !isLeaf(data)
+		return !pbscan.IsLeaf(data) || isFolder(data)
 	}
 	return true
 }
 
-// isProtobufWithLinks reports whether data begins like dag-pb with a link. Old encoders put the
-// field Data first.
-func isProtobufWithLinks(data []byte) bool {
-	const firstField, secondField = 1<<3 | 2, 2<<3 | 2
-	if _, rest, ok := cutField(data, firstField); ok {
-		data = rest
-	}
-	link, _, _ := cutField(data, secondField)
-	hash, _, ok := cutField(link, firstField)
-	if !ok {
-		return false
-	}
-	_, err := cid.Cast(hash)
-	return err == nil
-}
-
-// cutField returns the value of the field at the beginning of a message, if it has a given tag.
-func cutField(message []byte, tag byte) (value, rest []byte, ok bool) {
-	if len(message) == 0 || message[0] != tag {
-		return nil, nil, false
-	}
-	length, n := binary.Uvarint(message[1:])
-	if n <= 0 || length > uint64(len(message)-1-n) {
-		return nil, nil, false
-	}
-	return message[1+n:][:length], message[1+n+int(length):], true
+// isFolder reports whether data is a folder of UnixFS. An empty one has no links, but stays too,
+// because writes into it read it.
+func isFolder(data []byte) bool {
+	const typeFolder = "\x08\x01"
+	unixfs, _ := pbscan.Data(data)
+	return bytes.HasPrefix(unixfs, []byte(typeFolder))
 }
 
 // isCBORWithLinks reports whether data begins with an array, a map or a tag, and has a CID.

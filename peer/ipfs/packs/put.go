@@ -11,6 +11,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // unsyncedBytes bounds the data written but not yet synced. A Put that exceeds it also syncs.
@@ -242,7 +243,7 @@ func (b batch) write(l lane, block Block, sum uint32) (*pack, location, error) {
 	}
 	at := location{
 		pack: w.pack.number, offset: uint32(w.head) + uint32(len(head)), length: uint32(len(block.Data)),
-		sum: sum, class: l.class(), codec: block.Codec, leaf: isLeaf(block.Data),
+		sum: sum, class: l.class(), codec: block.Codec, leaf: pbscan.IsLeaf(block.Data),
 	}
 	end := w.head + int64(len(head)+len(block.Data))
 	if block.Copy && at.class == Kept && len(block.Data) >= minCopyBytes {

@@ -107,7 +107,7 @@ func (s *Store) recoverMoved(wanted map[string]bool) error {
 		return err
 	}
 	for _, p := range s.sealed(func(p *pack) bool {
-		return p.class == Kept && (p.isSmall(packSize) || p.wastes(SweptWaste))
+		return p.class == Kept && (p.isSmall(MaxPackSize) || p.wastes(SweptWaste))
 	}) {
 		blocks, err := s.contents(p)
 		if err != nil {

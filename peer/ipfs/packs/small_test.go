@@ -149,8 +149,8 @@ func TestLostPackIsReportedOnce(t *testing.T) {
 func TestLostPackStopsNobody(t *testing.T) {
 	for name, use := range map[string]func(*Store) error{
 		"reclaim": func(s *Store) error { _, err := s.Reclaim(t.Context(), -1); return err },
-		"sweep":   func(s *Store) error { _, err := s.Free(t.Context(), before(0), packSize); return err },
-		"evict":   func(s *Store) error { _, err := s.Evict(t.Context(), packSize); return err },
+		"sweep":   func(s *Store) error { _, err := s.Free(t.Context(), before(0), MaxPackSize); return err },
+		"evict":   func(s *Store) error { _, err := s.Evict(t.Context(), MaxPackSize); return err },
 		"verify":  func(s *Store) error { return s.Verify(t.Context(), noThrottle, func(Progress) {}) },
 		"rebuild": func(s *Store) error {
 			s.mu.Lock()

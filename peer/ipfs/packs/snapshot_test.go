@@ -8,6 +8,8 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // Every stored block has its own number, and no other block has one.
@@ -58,7 +60,7 @@ func checkSnapshot(t *testing.T, here, absent []Block) {
 	var numbers []int
 	for _, b := range here {
 		n, leaf := c.Find(b.Hash)
-		if n < 0 || n >= c.Len() || slices.Contains(numbers, n) || leaf != isLeaf(b.Data) {
+		if n < 0 || n >= c.Len() || slices.Contains(numbers, n) || leaf != pbscan.IsLeaf(b.Data) {
 			t.Errorf("%q has the number %d, leaf %t", b.Data, n, leaf)
 		}
 		numbers = append(numbers, n)

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// packSize is the length at which a pack is full.
-	packSize = 64 << 20
+	// MaxPackSize is the length at which a pack is full.
+	MaxPackSize = 64 << 20
 	// maxListBytes is the length of a list at which its pack is full too: about 22,000 blocks. It
 	// bounds the memory for writing, checking and compacting a pack of tiny blocks.
 	maxListBytes = 1 << 20
@@ -121,7 +121,7 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opts: o, files: files, packs: make(map[uint32]*pack), next: 1,
-		dirty: make(map[*pack]bool), fullAt: packSize}
+		dirty: make(map[*pack]bool), fullAt: MaxPackSize}
 	if err := s.open(); err != nil {
 		s.cold.close()
 		return nil, fmt.Errorf("open blocks in %s: %w", o.Dir, err)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // before selects all blocks that were last needed before a generation.
@@ -67,10 +69,10 @@ func FuzzIsLeaf(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		node, err := merkledag.DecodeProtobuf(data)
 		leaf := err == nil && len(node.Links()) == 0
-		if isLeaf(data) && !leaf {
+		if pbscan.IsLeaf(data) && !leaf {
 			t.Errorf("%x counts as a leaf: %v", data, err)
 		}
-		if leaf && !isLeaf(merkledag.NodeWithData(node.Data()).RawData()) {
+		if leaf && !pbscan.IsLeaf(merkledag.NodeWithData(node.Data()).RawData()) {
 			t.Errorf("a leaf with the data %x does not count as one", node.Data())
 		}
 	})
