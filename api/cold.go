@@ -32,11 +32,17 @@ type ColdVitals struct {
 	Unused []string `json:"unused,omitempty"`
 }
 
+// DiskIsClogged reports whether the disk is nearly full although no upload can free it: blocks with
+// links and the index stay, or other files have filled the volume. c may be nil.
+func (c *ColdVitals) DiskIsClogged() bool {
+	return c != nil && c.DiskUsed-min(c.Waiting, c.DiskUsed) >= c.DiskMax/5*4
+}
+
 // Space returns Disk with all the space that the peer's settings allow. That is more than Disk has
 // while the peer cannot upload cold packs.
 func (v Vitals) Space() DiskVitals {
 	d := v.Disk
-	if v.Cold != nil && d.Used+d.Free < v.Cold.Max {
+	if v.Cold != nil && d.Used+d.Free < v.Cold.Max && !v.Cold.DiskIsClogged() {
 		d.Free, d.FullIn = v.Cold.Max-d.Used, 0
 	}
 	return d

@@ -628,6 +628,23 @@ tests:
             exp_annotations:
               summary: "Packs that wait for their upload take more than half of the disk of one."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#cold-uploads-lag
+  - name: UnderlayColdDiskClogged
+    interval: 1m
+    input_series:
+      - {series: 'underlay_cold_disk_used_bytes{cluster="prod", instance="one"}', values: '90x11'}
+      - {series: 'underlay_cold_disk_used_bytes{cluster="prod", instance="two"}', values: '90x11'}
+      - {series: 'underlay_cold_waiting_bytes{cluster="prod", instance="one"}', values: '0x11'}
+      - {series: 'underlay_cold_waiting_bytes{cluster="prod", instance="two"}', values: '40x11'}
+      - {series: 'underlay_cold_disk_limit_bytes{cluster="prod", instance="one"}', values: '100x11'}
+      - {series: 'underlay_cold_disk_limit_bytes{cluster="prod", instance="two"}', values: '100x11'}
+    alert_rule_test:
+      - alertname: UnderlayColdDiskClogged
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "The disk of one is nearly full of data that cannot move to the cold place."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-disk-fills-up
   - name: UnderlayColdPacksMissing
     interval: 1m
     input_series:

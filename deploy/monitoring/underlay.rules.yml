@@ -356,6 +356,14 @@ groups:
         annotations:
           summary: "Packs that wait for their upload take more than half of the disk of {{ $labels.instance }}."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#cold-uploads-lag
+      - alert: UnderlayColdDiskClogged
+        expr: |
+          underlay_cold_disk_used_bytes - underlay_cold_waiting_bytes >= 0.8 * underlay_cold_disk_limit_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full of data that cannot move to the cold place."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-disk-fills-up
       - alert: UnderlayColdPacksMissing
         expr: |
           underlay_cold_absent_packs > 0

@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // maxLogLag is how many log entries a peer may lag behind the others without an alert. In a busy
@@ -73,12 +74,17 @@ func (d draft) leaderAlert() api.Alert {
 	return a
 }
 
+const coldDoubtRepair = "Repair the cold place first: its copies count again when it works. " +
+	"Until then, remove no pin and replace no disk."
+
 // copiesAlert describes the pins with fewer copies than their minimum.
 func (d draft) copiesAlert() api.Alert {
 	repair := "Replace no working disk until this ends. Start the peers that are down, make room " +
 		"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
 		"that lack a copy."
-	if d.Copies.Incomplete+d.Copies.Unproven > 0 && !human.IsLoneVolunteer(d.Overview) {
+	if pinstatus.IsColdInDoubt(d.Peers) {
+		repair = coldDoubtRepair
+	} else if d.Copies.Incomplete+d.Copies.Unproven > 0 && !human.IsLoneVolunteer(d.Overview) {
 		repair += " If no node has a pin's content, upload it or remove the pin."
 	}
 	return api.Alert{Kind: api.AlertCopies, Repair: repair,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // A pin fails either because of one peer, or because no peer finds its content. The first kind has
@@ -55,6 +56,8 @@ func (d draft) unfoundAlerts() []api.Alert {
 	}
 	var repair string
 	switch {
+	case pinstatus.IsColdInDoubt(d.Peers):
+		repair = coldDoubtRepair
 	case d.count.Copies.Away > d.count.Copies.Unproven:
 		repair = "Start the peers that are down, upload the content, or add a source for it."
 	case human.IsLoneVolunteer(d.Overview):

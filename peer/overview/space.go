@@ -75,12 +75,14 @@ func (d draft) roomAlerts() []api.Alert {
 	repair := "Add a peer, enlarge the smaller disks, or " + d.storeLessAdvice() + "."
 	if slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool { return p.Space() != p.Disk }) {
 		repair = "Only the disks take new content until the uploads of cold packs work."
-	} else if slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool { return p.Cold != nil }) {
+	} else if slices.ContainsFunc(d.Peers, isBoundByColdMax) {
 		repair = "Add a peer, raise storage.cold_max, or " + d.storeLessAdvice() + "."
 	}
 	return []api.Alert{{Kind: api.AlertRoom, Grave: d.Room.Free < minFreeSpace, Repair: repair,
 		Text: "The cluster is nearly full. It has room for " + human.Room(*d.Room) + "."}}
 }
+
+func isBoundByColdMax(p api.PeerOverview) bool { return p.Cold != nil && !p.Cold.DiskIsClogged() }
 
 // storeLessAdvice says how to release space. A volunteer cannot remove the pins of its mirror.
 func (d draft) storeLessAdvice() string {
@@ -93,13 +95,16 @@ func (d draft) storeLessAdvice() string {
 // diskAlerts returns an alert if a peer's disk is full, or will be.
 func (d draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	space, what, remedy := p.Space(), "disk", "Raise storage.max, enlarge the disk"
-	if p.Cold != nil {
+	if isBoundByColdMax(p) {
 		what, remedy = "cold store", "Raise storage.cold_max"
 	}
 	a := api.Alert{Kind: api.AlertDisk, Peer: p.ID,
 		Repair: remedy + ", or " + d.storeLessAdvice() + " and run \"underlay gc\"."}
 	fullIn := time.Duration(space.FullIn) * time.Second
 	switch all := space.Used + space.Free; {
+	case p.Cold.DiskIsClogged():
+		a.Text = fmt.Sprintf("The disk of %s is nearly full of data that cannot move to the cold "+
+			"place: blocks with links, the index, or other files.", p.Label())
 	case all > 0 && space.Fill() > 1-lowDisk:
 		a.Text = fmt.Sprintf("The %s of %s is nearly full.", what, p.Label())
 	case human.IsLoneVolunteer(d.Overview): // its growth ends at the mirror's limit

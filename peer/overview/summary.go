@@ -47,14 +47,9 @@ func (d draft) availabilityText() string {
 		return "Everything is available."
 	case allAnswer && held && d.Pins > 0:
 		return "All pins are available."
-	case allAnswer && d.Copies != nil && !held && slices.ContainsFunc(d.Peers, isColdInDoubt):
-		pins := human.Plural(d.Copies.Away+d.Copies.Incomplete, "pin")
-		return "The cold place is in doubt, so " + pins + " may be unreadable for now."
 	}
 	return pinstatus.Availability(d.Peers, d.Pins, d.Copies)
 }
-
-func isColdInDoubt(p api.PeerOverview) bool { return p.Cold != nil && p.Cold.Doubt != "" }
 
 // mirrorsText returns the sentence about failing or partial mirrors, or "" if there are none.
 func (d draft) mirrorsText() string {

@@ -1,11 +1,13 @@
 package overview
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // cluster returns the overview of a cluster of voters, of which the last ones are down.
@@ -115,11 +117,47 @@ func TestSummary(t *testing.T) {
 }
 
 func TestVerdictNamesADoubtOfTheColdPlace(t *testing.T) {
-	o := cluster(3, 0, 5, &api.Copies{Incomplete: 2})
+	o := cluster(3, 0, 5, &api.Copies{Incomplete: 2, Failed: 2, Lost: 2, BelowMinimum: 2})
+	o.count.unfound, o.count.unfoundOn = 2, map[string]int{o.Peers[1].ID: 2}
+	o.Peers[1].Pins.Failed = 2
 	o.Peers[0].Cold = &api.ColdVitals{Doubt: "no answer"}
 	const want = "The cold place is in doubt, so 2 pins may be unreadable for now."
-	if got := o.availabilityText(); got != want {
-		t.Error(got)
+	for _, got := range []string{o.availabilityText(),
+		pinstatus.Availability(o.Peers, o.Pins, o.Copies)} {
+		if got != want {
+			t.Error(got)
+		}
+	}
+	for _, a := range []api.Alert{o.copiesAlert(), o.unfoundAlerts()[0]} {
+		if !strings.HasSuffix(a.Repair, coldDoubtRepair) {
+			t.Errorf("%s %s", a.Text, a.Repair)
+		}
+	}
+}
+
+// With cold packs, two limits can be reached, and the alert names the setting of each.
+func TestFullPeerWithColdPacks(t *testing.T) {
+	for name, row := range map[string]struct {
+		disk api.DiskVitals
+		cold api.ColdVitals
+		want string
+	}{
+		"at rest": {api.DiskVitals{Used: 500, Free: 500}, api.ColdVitals{DiskUsed: 50, DiskMax: 100}, ""},
+		"outage": {api.DiskVitals{Used: 500},
+			api.ColdVitals{DiskUsed: 100, DiskMax: 100, Waiting: 50}, ""},
+		"full place": {api.DiskVitals{Used: 990, Free: 10},
+			api.ColdVitals{DiskUsed: 50, DiskMax: 100}, "Raise storage.cold_max"},
+		"blocks with links": {api.DiskVitals{Used: 85, Free: 915},
+			api.ColdVitals{DiskUsed: 85, DiskMax: 100}, "Raise storage.max"},
+		"other files": {api.DiskVitals{Used: 1}, api.ColdVitals{DiskUsed: 1}, "Raise storage.max"},
+	} {
+		o := cluster(3, 0, 5, &api.Copies{})
+		row.cold.Max = 1000
+		o.Peers[0].Disk, o.Peers[0].Cold = row.disk, &row.cold
+		got := o.diskAlerts(o.Peers[0])
+		if len(got) != min(1, len(row.want)) || !strings.Contains(fmt.Sprint(got), row.want) {
+			t.Errorf("%s: got %+v, want %q", name, got, row.want)
+		}
 	}
 }
 

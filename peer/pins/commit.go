@@ -45,7 +45,8 @@ func placementError(pin placement.Pin, c placement.Cluster, err error) error {
 		return tooFewPeers{err}
 	}
 	return httperr.With(http.StatusInsufficientStorage, tooFewPeers{
-		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max, or store less", err)})
+		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max (with cold packs, "+
+			"storage.cold_max), or store less", err)})
 }
 
 // committedEntry is the entry of a pin right after a commit.

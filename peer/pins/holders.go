@@ -212,7 +212,8 @@ func (a *Allocator) CheckSpace(ctx context.Context, bytes uint64) error {
 	}
 	if needed := uint64(copies) * bytes; freeSpace < needed {
 		return fmt.Errorf("the peers lack %s of room for the copies; run \"underlay gc\", raise "+
-			"storage.max, or add peers", human.Size(needed-freeSpace))
+			"storage.max (with cold packs, storage.cold_max), or add peers",
+			human.Size(needed-freeSpace))
 	}
 	return nil
 }

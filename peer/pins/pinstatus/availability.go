@@ -1,6 +1,7 @@
 package pinstatus
 
 import (
+	"slices"
 	"fmt"
 	"strings"
 
@@ -23,12 +24,23 @@ func Availability(peers []api.PeerOverview, pins uint64, c *api.Copies,
 		return begin + "Nothing is pinned."
 	case c == nil:
 		return begin + "Counting the copies of all content ..."
+	case c.Away+c.Incomplete > 0 && IsColdInDoubt(peers):
+		return begin + "The cold place is in doubt, so " + human.Plural(c.Away+c.Incomplete, "pin") +
+			" may be unreadable for now."
 	case c.Away+c.Incomplete > 0:
 		return begin + describeUnreadable(*c, absent) + describeCauses(*c)
 	case begin != "":
 		return begin + "All content is still available" + end
 	}
 	return "All content is available" + end
+}
+
+// IsColdInDoubt reports whether the cold copies of some peer do not count. Content without a copy
+// is then no sign of a loss.
+func IsColdInDoubt(peers []api.PeerOverview) bool {
+	return slices.ContainsFunc(peers, func(p api.PeerOverview) bool {
+		return p.Answers() && p.Cold != nil && p.Cold.Doubt != ""
+	})
 }
 
 // describeUnreadable returns the sentence about the pins without a reachable copy. The content of
