@@ -32,15 +32,16 @@ func (c *coldCluster) rejoin(p *Peer) {
 }
 
 // expectSameStore checks that a peer becomes a holder again without uploading its content again.
-// Until it has listed the place, it may fetch as much as its disk takes.
-func (c *coldCluster) expectSameStore(p *Peer, before api.ColdVitals) {
+// Besides the pack that was open, it may upload refetched bytes.
+func (c *coldCluster) expectSameStore(p *Peer, before api.ColdVitals, refetched uint64) {
 	c.t.Helper()
 	c.expectWhole()
 	for cid, content := range c.content {
 		testkit.Must(c.t, p.readsAlone(cid, content))
 	}
 	after := c.awaitCold(p, "its uploads end", func(v api.ColdVitals) bool { return v.Waiting == 0 })
-	if after.Store != before.Store || after.Bytes > before.Bytes+coldDisk {
+	most := before.Bytes + before.Waiting + 2*uint64(usualColdPace().PackSize) + refetched
+	if after.Store != before.Store || after.Bytes > most {
 		c.t.Errorf("the store has changed from %+v to %+v", before, after)
 	}
 }
@@ -62,7 +63,8 @@ func (c *coldCluster) diskGoesBack() {
 	c.Stop(p)
 	copyDir(c.t, snapshot, data)
 	c.markCopied(p)
-	c.expectSameStore(p, before)
+	// It fetches the later pin while it takes in the objects that have it.
+	c.expectSameStore(p, before, coldDisk)
 }
 
 func (c *coldCluster) newID() {
@@ -71,7 +73,7 @@ func (c *coldCluster) newID() {
 	before := c.awaitCold(p, "it reports", anyCold)
 	c.Stop(p)
 	c.markCopied(p)
-	c.expectSameStore(p, before)
+	c.expectSameStore(p, before, 0)
 }
 
 // copyRunsBeside starts a copy of a holder's packs in a cluster without pins, where all its blocks

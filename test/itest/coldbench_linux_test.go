@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -89,6 +90,17 @@ func distantMinIO(b *testing.B, watch *bucketWatch) api.S3Access {
 	return api.S3Access{Endpoint: front.URL, Key: minio.Key, Secret: minio.Secret}
 }
 
+// distantMemory is distantMinIO with a bucket in memory. Like a bucket on other machines, it leaves
+// most of the processor to the peers.
+func distantMemory(b *testing.B, watch *bucketWatch) api.S3Access {
+	bucket := storetest.New(storetest.AWS())
+	bucket.Intercept(watch.intercept)
+	server := httptest.NewServer(bucket)
+	b.Cleanup(server.Close)
+	watch.set(bucketDelay, false)
+	return api.S3Access{Endpoint: server.URL, Key: storetest.Key, Secret: storetest.Secret}
+}
+
 // coldBench is the cluster of BenchmarkCold, and the rows of its table.
 type coldBench struct {
 	coldReaders
@@ -103,10 +115,15 @@ func (c *coldBench) row(work, required, format string, figures ...any) {
 }
 
 // BenchmarkCold prints what cold packs cost in time and in requests. Only one of its two peers
-// holds the content. The processor times are those of both, without MinIO's.
+// holds the content. The processor times are those of both, without the bucket's.
 func BenchmarkCold(b *testing.B) {
+	b.Run("minio", func(b *testing.B) { benchCold(b, distantMinIO) })
+	b.Run("memory", func(b *testing.B) { benchCold(b, distantMemory) })
+}
+
+func benchCold(b *testing.B, start func(*testing.B, *bucketWatch) api.S3Access) {
 	watch := new(bucketWatch)
-	access := distantMinIO(b, watch)
+	access := start(b, watch)
 	settings := fmt.Sprintf(
 		"storage: {max: %dB, cold: s3://%s/cold, s3_endpoint: %s, s3_key: %s, s3_secret: %s}",
 		benchDisk, storetest.Bucket, access.Endpoint, access.Key, access.Secret)
@@ -121,8 +138,8 @@ func BenchmarkCold(b *testing.B) {
 	c.measureFetch()
 	c.measureSmallAdds()
 	load := strings.Fields(string(testkit.ReadFile(b, "/proc/loadavg")))[0]
-	fmt.Printf("\n### MinIO behind %s, at a load of %s\n\n| work | measured | required |\n"+
-		"|---|---|---|\n%s\n", bucketDelay, load, &c.rows)
+	fmt.Printf("\n### %s behind %s, at a load of %s\n\n| work | measured | required |\n"+
+		"|---|---|---|\n%s\n", b.Name(), bucketDelay, load, &c.rows)
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure
 }
 
@@ -189,6 +206,28 @@ func (c *coldBench) measureUpload(access api.S3Access) {
 	c.row("an upload of three times the disk, until it is in the bucket", "70 %",
 		"%.0f %% of %.0f MiB/s: %s", 100*rate/plain, plain, text)
 	c.row("requests for a GiB written", "64", "%.0f", float64(use.all)*(1<<30)/size)
+	c.measurePlainReads(to)
+}
+
+// measurePlainReads shows the most that a reader can get from this bucket: 64 blocks at a time, of
+// the objects of measureUpload.
+func (c *coldBench) measurePlainReads(from folder.Folder) {
+	const perPack = benchPack / benchLeaf
+	rate, _, _ := c.timed(benchStream, func() {
+		var reads errgroup.Group
+		reads.SetLimit(64)
+		buffers := new(proxyBuffers)
+		for i := range int64(benchStream / benchLeaf) {
+			reads.Go(func() error {
+				b := buffers.Get()
+				defer buffers.Put(b)
+				_, err := from.ReadAt(c.b.Context(), fmt.Sprint("0-", i/perPack), b, i%perPack*benchLeaf)
+				return err
+			})
+		}
+		testkit.Must(c.b, reads.Wait())
+	})
+	c.row("plain reads of blocks from that bucket, without a peer", "", "%.0f MiB/s", rate)
 }
 
 // open returns the body of a successful response.
@@ -257,14 +296,18 @@ func (c *coldBench) measureStreams() {
 	stream("`cat`", func() io.ReadCloser {
 		return c.open(http.MethodPost, c.holder.API+"/api/v0/cat?arg="+c.pinned, "")
 	})
-	stream("an S3 GET", func() io.ReadCloser {
-		body, err := c.openObject(c.holder)
-		testkit.Must(c.b, err)
-		return body
-	})
+	object := func(through *Peer) func() io.ReadCloser {
+		return func() io.ReadCloser {
+			body, err := c.openObject(through)
+			testkit.Must(c.b, err)
+			return body
+		}
+	}
 	stream("a stream through another member", func() io.ReadCloser {
 		return c.open(http.MethodGet, c.other.Gateway+gateway, span(2*benchStream, benchStream))
 	})
+	stream("an S3 GET through another member", object(c.other)) // the holder caches nothing for it
+	stream("an S3 GET", object(c.holder))
 }
 
 // measureFetch gives a pin a second holder.
@@ -272,6 +315,8 @@ func (c *coldBench) measureFetch() {
 	c.askForSecondCopy(c.small[0])
 	_, text, use := c.timed(benchStream, func() {
 		c.must(c.holder.post("/pins/"+c.pinned+"?replication=2", ""))
+		testkit.Await(c.b, "all reads", // cheaper than asking the peers
+			func() bool { return c.watch.peek().bytes >= benchStream*99/100 })
 		testkit.Await(c.b, "a second copy",
 			func() bool { return c.holder.PinnedOn(c.pinned, 2) == nil })
 	})

@@ -49,6 +49,13 @@ func (w *bucketWatch) take() (use bucketUse) {
 	return use
 }
 
+// peek is take, but keeps counting.
+func (w *bucketWatch) peek() bucketUse {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.use
+}
+
 // intercept is a storetest.Hook.
 func (w *bucketWatch) intercept(out http.ResponseWriter, r *http.Request) (answered bool) {
 	var first, last, ranges int
