@@ -228,7 +228,7 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 			return s.DeleteUnused(hash, o.unusedSince)
 		})
 	}
-	return s.migration.Remove(hash, s.Store.Delete)
+	return s.migration.Remove(hash, s.DeleteCorrupt) // the node's own removals set ifUnused
 }
 
 // Sync returns when every block that was put before is on the disk.

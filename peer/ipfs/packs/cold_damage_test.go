@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,6 +32,27 @@ func TestBlocksThatStayDamagedDoNotBlockOthers(t *testing.T) {
 	d.bucket.Put(key, mended)
 	d.rounds(2)
 	want(t, d.Store, all, 1, "after one block was restored")
+}
+
+func TestAFailedReadRemovesNoBlock(t *testing.T) {
+	d := withBucket(t)
+	all, local := d.putCold(1, 1), blocks(t, 2, testBlock, testBlock)
+	put(t, d.Store, Kept, local[0])
+	endPack(t, d.Store)
+	put(t, d.Store, Kept, local[1])
+	d.restart()
+	at, err := d.find(local[0].Hash)
+	testkit.Must(t, err)
+	path := d.path(at.pack, Kept)
+	d.files.Remove(at.pack)
+	testkit.Must(t, errors.Join(os.Rename(path, path+".away"), os.Symlink(path, path))) // ELOOP
+	for b, stays := range map[*Block]bool{&all[0]: true, &local[0]: true, &local[1]: false} {
+		if err := d.DeleteCorrupt(b.Hash); (err != nil) != stays {
+			t.Errorf("got %v; the block must stay: %t", err, stays)
+		}
+	}
+	testkit.Must(t, os.Rename(path+".away", path))
+	want(t, d.Store, append(all, local...), len(all)+1, "afterwards")
 }
 
 func TestDamageNeedsTwoWrongAnswers(t *testing.T) {

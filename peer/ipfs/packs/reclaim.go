@@ -24,6 +24,22 @@ func (s *Store) Delete(hash multihash.Multihash) error {
 	})
 }
 
+// DeleteCorrupt is Delete for a caller that takes every failed read for damage, as "ipfs repo
+// verify" does. It keeps a cold block, and one that cannot be read for another reason.
+func (s *Store) DeleteCorrupt(hash multihash.Multihash) error {
+	at, err := s.find(hash)
+	if err == nil {
+		_, err = s.readBlock(nil, at)
+	}
+	switch {
+	case errors.Is(err, ErrCold):
+		return errors.New(`a cold block may be intact, and stays; "underlay verify --cold" checks it`)
+	case err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, errDamaged):
+		return fmt.Errorf("the block may be intact, and stays: %w", err)
+	}
+	return s.Delete(hash)
+}
+
 // ErrInUse reports a block that was not deleted, because it was used too recently.
 var ErrInUse = errors.New("a running upload or pin may need the block; try again when it has ended")
 
