@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -77,6 +78,8 @@ func byStatus(err error) s3err.APIError {
 		code = "QuotaExceeded"
 	case status == http.StatusInsufficientStorage:
 		code = "InsufficientStorage"
+	case errors.Is(err, packs.ErrCannotRead): // its cause names the operator's bucket
+		code, err = "ServiceUnavailable", packs.ErrCannotRead
 	case status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
 		code = "ServiceUnavailable"
 	case status == http.StatusForbidden:

@@ -245,8 +245,14 @@ func (c coldReaders) checkRefusals(t *testing.T, p *Peer, files coldFiles) {
 			t.Errorf("%s, %v: got %q", p.Name, command, text)
 		}
 	}
-	if _, err := c.openObject(p); !strings.Contains(fmt.Sprint(err), "StatusCode: 503") {
-		t.Errorf("%s, S3: got %v", p.Name, err)
+	_, getErr := c.openObject(p)
+	_, copyErr := s3Client(p.S3, c.key).CopyObject(t.Context(), &s3.CopyObjectInput{
+		Bucket: new("cold"), Key: new("copy"), CopySource: new("cold/object"),
+		ServerSideEncryption: "AES256"}, func(o *s3.Options) { o.RetryMaxAttempts = 1 })
+	for _, text := range []string{fmt.Sprint(getErr), fmt.Sprint(copyErr)} {
+		if !strings.Contains(text, "StatusCode: 503") || strings.Contains(text, "s3://") {
+			t.Errorf("%s, S3: got %s", p.Name, text)
+		}
 	}
 }
 
@@ -260,6 +266,11 @@ func (c coldReaders) checkJobsFail(t *testing.T, files coldFiles) {
 			t.Errorf("%s, export: got %s", p.Name, text)
 		}
 		c.must(p.NodeRPC("repo/gc"))
+	}
+	// Kubo takes a failed read for damage. The later rows need these blocks.
+	verified, err := c.holder.NodeRPC("repo/verify", "drop=true")
+	if text := fmt.Sprint(verified, err); !strings.Contains(text, "failed to remove") {
+		t.Errorf("repo verify --drop: got %.500s", text)
 	}
 	out := user.run("", "backup", "--api", c.other.API)
 	if !strings.Contains(out.stderr, "cannot read") {
