@@ -151,6 +151,32 @@ func (c *coldCluster) removeStore(store string) {
 
 // peerGivesUp follows the manual: a peer leaves, and comes back without the setting. It then gains
 // the setting again, as the peers of an existing cluster do.
+// removalAfterLoss removes the last peer with a whole store, before a round has shown the others
+// their losses. They are holders already, so only the removal's listing makes them fetch.
+func (c *coldCluster) removalAfterLoss() {
+	c.awaitWell()
+	c.awaitRoom(c.Peers)
+	content := testkit.RandomBytes(coldSize)
+	cid := c.addOn(content, c.Peers...)
+	c.content[cid] = content
+	c.must(c.Peers[0].post("/pins/"+cid+"?replication-min=2&replication-max=3", ""))
+	testkit.Must(c.t, c.Peers[0].PinnedOn(cid, 3))
+	last := c.Peers[2]
+	for _, p := range c.Peers[:2] {
+		p.awaitUploads(c.t)
+		for _, key := range packsOf(c.bucket, c.storeOf(p)) {
+			c.bucket.Delete(key)
+		}
+	}
+	Eventually(c.t, coldWait, func() error {
+		if out := c.user.run("", "peers", "rm", last.Name); out.code != 0 {
+			return errors.New(out.stderr)
+		}
+		return nil
+	})
+	c.StopRemoved(last)
+}
+
 func (c *coldCluster) peerGivesUp() {
 	p := c.Peers[1]
 	c.fill(c.Peers[:2]...)

@@ -62,6 +62,8 @@ func TestColdLife(t *testing.T) {
 		{"two members with one store", usual, (*coldCluster).twoMembersOneStore},
 		{"a new ID", usual, (*coldCluster).newID},
 		{"an empty disk", usual, (*coldCluster).emptyDisk},
+		{"a removal after an unseen loss", ColdPace{Round: 24 * time.Hour, PackSize: usual.PackSize},
+			(*coldCluster).removalAfterLoss},
 		{"a peer gives up", usual, (*coldCluster).peerGivesUp},
 		{"the setting changes", usual, (*coldCluster).settingChanges},
 		{"two clusters", usual, (*coldCluster).twoClusters},

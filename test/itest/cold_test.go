@@ -8,9 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
@@ -68,6 +72,7 @@ func startColdIn(t *testing.T, pace ColdPace, bucket *storetest.Store,
 func (c *coldCluster) fill(holders ...*Peer) string {
 	c.t.Helper()
 	c.awaitWell()
+	c.awaitRoom(holders)
 	content := testkit.RandomBytes(coldSize)
 	cid := c.addOn(content, holders...)
 	c.content[cid] = content
@@ -80,6 +85,25 @@ func (c *coldCluster) fill(holders ...*Peer) string {
 		}
 	}
 	return cid
+}
+
+// awaitRoom waits until the first holder knows that all have more room than their disks. A peer's
+// hellos have its disk's room until its first token is written.
+func (c *coldCluster) awaitRoom(holders []*Peer) {
+	c.t.Helper()
+	Eventually(c.t, coldWait, func() error {
+		var metrics []clusterapi.Metric
+		err := holders[0].get("/monitor/metrics/freespace", &metrics)
+		for _, p := range holders {
+			if !slices.ContainsFunc(metrics, func(m clusterapi.Metric) bool {
+				free, _ := strconv.ParseInt(m.Value, 10, 64)
+				return m.Peer.String() == p.ID && free > coldSize
+			}) {
+				return errors.Join(err, fmt.Errorf("%s lacks room: %v", p.Name, metrics))
+			}
+		}
+		return nil
+	})
 }
 
 func (p *Peer) packsDir() string { return filepath.Join(p.dir, "data", "ipfs", "packs") }
