@@ -15,9 +15,10 @@ import (
 
 const (
 	// readAheadWindow is the maximum number of bytes that a request reads ahead. With
-	// Options.Distant it grows up to widestWindow, after each wait that exceeds longWait.
+	// Options.Distant it grows up to widestWindow.
 	readAheadWindow, widestWindow = 4 << 20, 12 << 20
-	longWait                      = 5 * time.Millisecond
+	// The window grows after a wait above longWait, and shrinks after a read above slowRead.
+	longWait, slowRead = 5 * time.Millisecond, time.Second
 	// largestBlock is the largest part of a file that can be a single block.
 	largestBlock = 2 << 20
 	// innerSize is the assumed size of an inner node.
@@ -60,6 +61,7 @@ type part struct {
 	done     chan struct{} // closed when node or err is set; nil: it is not read ahead
 	node     *Node
 	err      error
+	took     time.Duration // to read it ahead
 }
 
 // memoryCost returns the memory needed to read the part ahead.
@@ -167,7 +169,7 @@ func (s *stream) read(p *part) (*Node, error) {
 }
 
 // await waits for a part that is read ahead. A long wait shows that the visitor takes more than the
-// window supplies, so slow visitors never widen it.
+// window supplies. A slow read shows a full line, on which more reads would miss their deadlines.
 func (s *stream) await(p *part) error {
 	began := time.Now()
 	select {
@@ -175,7 +177,9 @@ func (s *stream) await(p *part) error {
 	case <-s.ctx.Done():
 		return s.ctx.Err()
 	}
-	if s.cache.o.Distant && time.Since(began) > longWait {
+	if p.took > slowRead {
+		s.widened = 0
+	} else if s.cache.o.Distant && time.Since(began) > longWait {
 		s.widened = min(s.widened+readAheadWindow, widestWindow-readAheadWindow)
 	}
 	return nil
@@ -229,9 +233,11 @@ func (s *stream) readAhead(p *part) {
 	p.done = make(chan struct{})
 	s.reading.Go(func() {
 		defer close(p.done)
+		began := time.Now()
 		p.err = request.Run(s.ctx, func() (err error) {
 			p.node, err = s.get(s.ctx, p.cid, s.keep)
 			return err
 		})
+		p.took = time.Since(began)
 	})
 }

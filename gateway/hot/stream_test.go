@@ -134,24 +134,24 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 	})
 }
 
-// A window grows only with distant blocks, for a visitor who waits, and within half of the memory
-// for all windows.
+// With cold packs, a fast visitor gets a wider window, if the line and the memory allow it.
 func TestWindowGrowsForAVisitorWhoWaits(t *testing.T) {
 	const delay = 30 * time.Millisecond
 	content, store := testkit.Noise(1, 32<<20), mdtest.Bserv()
 	whole := Part{Root: file(t, store, content, true), Size: 32 << 20, Length: 32 << 20}
 	for name, tc := range map[string]struct {
 		distant      bool
-		pause        time.Duration // of the visitor, after each block
+		delay, pause time.Duration // of each read, and of the visitor after each block
 		memory, want int64
 	}{
-		"waiting visitor": {true, 0, 256 << 20, widestWindow},
-		"slow visitor":    {true, delay, 256 << 20, readAheadWindow},
-		"little memory":   {true, 0, 12 << 20 * readAheadShare, 6 << 20},
-		"no cold packs":   {false, 0, 256 << 20, readAheadWindow},
+		"waiting visitor": {true, delay, 0, 256 << 20, widestWindow},
+		"slow visitor":    {true, delay, delay, 256 << 20, readAheadWindow},
+		"slow line":       {true, 2 * slowRead, 0, 256 << 20, readAheadWindow},
+		"little memory":   {true, delay, 0, 12 << 20 * readAheadShare, 6 << 20},
+		"no cold packs":   {false, delay, 0, 256 << 20, readAheadWindow},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCache(&remoteBlocks{inner: store, delay: delay}, tc.memory)
+			c := newCache(&remoteBlocks{inner: store, delay: tc.delay}, tc.memory)
 			c.o.Distant = tc.distant
 			var most int64
 			testkit.Must(t, c.Read(t.Context(), whole, func([]byte) error {

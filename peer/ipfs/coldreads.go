@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
-// ColdReads returns what the readers of a node or of its copy need for cold blocks. The exchange
-// has it, because a copy may have another repository.
+// ColdReads returns the cold reads of a node, or of a copy of it. The exchange keeps them,
+// because a copy may have another repository.
 func ColdReads(n *core.IpfsNode) *coldread.Reads {
 	members, err := Members(n)
 	if err != nil {

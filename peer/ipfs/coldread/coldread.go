@@ -1,5 +1,5 @@
-// Package coldread is how readers use cold blocks: it passes on their hints, limits what anonymous
-// visitors cost, and gets a visitor's block from the members if the place fails.
+// Package coldread serves the readers of cold blocks. It passes on their hints, limits the requests
+// of anonymous visitors, and gets a visitor's block from the members if the place fails.
 //
 // Promise: anonymous visitors cause at most 100 requests a second for cold blocks below 64 KiB, in
 // this peer's place and in those of the members together. Larger blocks are not limited, because

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/multiformats/go-multihash"
+
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )

@@ -1,8 +1,8 @@
 package pinstatus
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/underlay/underlay/api"
