@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -209,8 +210,8 @@ func (c *coldBench) measureUpload(access api.S3Access) {
 	c.measurePlainReads(to)
 }
 
-// measurePlainReads shows the most that a reader can get from this bucket: 64 blocks at a time, of
-// the objects of measureUpload.
+// measurePlainReads shows what this bucket gives without a peer. It reads the objects of
+// measureUpload, 64 blocks at a time.
 func (c *coldBench) measurePlainReads(from folder.Folder) {
 	const perPack = benchPack / benchLeaf
 	rate, _, _ := c.timed(benchStream, func() {
@@ -323,6 +324,7 @@ func (c *coldBench) measureFetch() {
 	c.row("a member's fetch", "60 MiB/s; 1.1", "%s; %.3f bytes fetched for each", text,
 		float64(use.bytes)/benchStream)
 	c.other.awaitUploads(c.b)
+	c.must(c.holder.RPC("pin/rm", c.small[0], c.pinned)) // so that the peer can be drained again
 }
 
 // measureRepetition may count the probe of a peer, which is one GET a minute.
@@ -340,9 +342,21 @@ func (c *coldBench) measureCollection() {
 	c.row("a collection", "no GET", "%d GETs", use.gets)
 }
 
-// measureSmallAdds compares the medians of two clusters, which take turns with each add.
+// measureSmallAdds compares the medians of two clusters, which take turns with each add. In both,
+// the peer that gets the adds leads and holds them. Otherwise chance would decide by a quarter.
 func (c *coldBench) measureSmallAdds() {
-	plain := Start(c.b, "--peers=2", "--copies=1").Peers[0]
+	without := Start(c.b, "--peers=2", "--copies=1")
+	for _, cluster := range []*Cluster{without, c.Cluster} {
+		first := cluster.Peers[0]
+		Eventually(c.b, time.Minute, func() error { // a new cluster refuses for a moment
+			if out := cluster.shell().run("", "peers", "lead", "--api", first.API, first.Name); out.code != 0 {
+				return errors.New(out.stderr)
+			}
+			return nil
+		})
+		cluster.shell().must("peers", "drain", "--api", first.API, cluster.Peers[1].Name)
+	}
+	plain := without.Peers[0]
 	compare := func() float64 {
 		var took [2][]float64
 		for range 300 {

@@ -173,7 +173,7 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 	return s.remove(ctx, s.packPath(name), s.listPath(name))
 }
 
-// RemoveLeftovers deletes what an interrupted upload has left. It never deletes a whole pack.
+// RemoveLeftovers deletes the temporary files of an interrupted upload, and never a whole pack.
 func (s *Store) RemoveLeftovers(ctx context.Context, name string) error {
 	if !s.place.IsDirectory() {
 		return s.remove(ctx, s.listPath(name))

@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/folder"
 )
 
-// A copy of a disk has the same store as the original, and may call garbage what the other needs.
+// A copy of a disk has the same store as the original, whose objects it may take for garbage.
 // Each running disk therefore replaces its token in every round. One that keeps finding new tokens
 // of others deletes nothing. That needs neither conditional writes nor clocks that agree.
 
