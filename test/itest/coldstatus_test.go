@@ -105,7 +105,9 @@ func (s coldStory) seesPacks() {
 		text := s.user.must("verify", "--json", flag, p.Name)
 		testkit.Must(s.t, json.Unmarshal([]byte(text), &checked[i]))
 	}
-	if checked[1].Checked <= checked[0].Checked || checked[1].Damaged > 0 {
+	// A directory is verified like a disk, so both read all content, and neither reads it twice.
+	if n := checked[1].Checked; n != checked[0].Checked || int(n) < len(s.content) ||
+		checked[1].Damaged > 0 {
 		s.t.Errorf("verify gives %+v, and with --cold %+v", checked[0], checked[1])
 	}
 }
