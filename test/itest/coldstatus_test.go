@@ -89,9 +89,11 @@ func (s coldStory) expectSize(bytes uint64) error {
 
 func (s coldStory) seesPacks() {
 	p := s.Peers[0]
-	own := s.coldOf(p, func(p api.PeerOverview) bool { return p.Cold.Waiting == 0 })
+	own := s.coldOf(p, func(p api.PeerOverview) bool { // an overview may be older than the add
+		return p.Disk.Used >= uint64(len(s.content)) && p.Cold.Waiting == 0
+	})
 	if c := own.Cold; c.Bytes < coldStoryDisk || c.DiskMax != coldStoryDisk ||
-		c.DiskUsed > c.DiskMax || own.Disk.Used < uint64(len(s.content)) {
+		c.DiskUsed > c.DiskMax {
 		s.t.Errorf("got %+v and %+v for %d bytes", own.Disk, c, len(s.content))
 	}
 	s.awaitStatus("iB in "+s.place+", listed ", "TO UPLOAD", "of 12.0 MiB", "of 1.0 PiB")
