@@ -125,6 +125,9 @@ func (c *coldCluster) fillDisks() {
 	for written := 0; written < 2*coldDisk; written += size {
 		content := testkit.RandomBytes(size)
 		cid, err := c.Peers[0].Add(content, "")
+		if isStatus(err, http.StatusGatewayTimeout) && strings.Contains(err.Error(), "no room") {
+			continue // the other holder has filled up since its last hello, as without cold packs
+		}
 		if err != nil {
 			if !isStatus(err, http.StatusInsufficientStorage) || written < coldDisk/4 {
 				c.t.Errorf("after %d bytes: got %v, want 507 after a quarter of a disk", written, err)
