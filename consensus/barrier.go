@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -25,7 +26,7 @@ type readBarriers struct {
 	opts        *Options
 	raft        *raft.Raft
 	entries     raft.LogStore
-	guard       *raftGuard
+	guard       *raftguard.Guard
 	machine     *pinset.Machine
 	leaders     *leaderWatch
 	config      *RaftConfig
@@ -169,7 +170,7 @@ func (b *readBarriers) readIndexAsLeader(_ context.Context, caller peer.ID,
 			return readIndex{}, errNotLeader
 		}
 		b.barrierTerm.Store(term)
-		b.guard.announceCommit()
+		b.guard.AnnounceCommit()
 	}
 	b.grants.Record(term, caller)
 	index, err := b.lastCommittedChange(term)
@@ -219,17 +220,17 @@ func (b *readBarriers) lastCommittedChange(term uint64) (uint64, error) {
 // inTerm lists the members for which that is known already. The others are sent heartbeats, but
 // only if the listed members are no majority.
 func (b *readBarriers) confirmLeadership(term uint64, inTerm []raft.ServerID) error {
-	since := b.guard.acks.nextSeq()
+	since := b.guard.NextSeq()
 	for {
 		// If this peer lost and regained the leadership meanwhile, another leader may have acknowledged
 		// operations in between.
 		if now, leads := b.leaders.leadingTerm(); !leads || now != term {
 			return errNotLeader
 		}
-		if b.guard.acks.majority(b.config.servers(), term, since, inTerm...) {
+		if b.guard.MajorityAcknowledged(b.config.servers(), term, since, inTerm...) {
 			return nil
 		}
-		b.guard.tracker.releaseHeartbeats()
+		b.guard.ReleaseHeartbeats()
 		if err := b.raft.VerifyLeader().Error(); err != nil {
 			return errNotLeader
 		}
@@ -294,7 +295,7 @@ func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
 // awaitAgreement waits until this peer's log matches the leader's log in a term. Until then its
 // state may hold divergent entries.
 func (b *readBarriers) awaitAgreement(ctx context.Context, term uint64) error {
-	agrees := func() bool { return b.guard.agreedTerm.Load() >= term || b.raft.State() == raft.Leader }
+	agrees := func() bool { return b.guard.AgreedTerm() >= term || b.raft.State() == raft.Leader }
 	if agrees() {
 		return nil
 	}

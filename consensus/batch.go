@@ -14,8 +14,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // proposer packs waiting calls into log entries, and has the leader append them. Each entry keeps
@@ -25,7 +27,7 @@ type proposer struct {
 	id      peer.ID
 	opts    *Options
 	raft    *raft.Raft
-	guard   *raftGuard
+	guard   *raftguard.Guard
 	disk    *diskWatch
 	leaders *leaderWatch
 	methods *methods
@@ -104,7 +106,7 @@ func (p *proposer) send(calls []*call, ops int) {
 // ends.
 func (p *proposer) close(ctx context.Context) {
 	p.queue.close()
-	if err := waitContext(ctx, p.workers.Wait); err != nil {
+	if err := syncs.Wait(ctx, p.workers.Wait); err != nil {
 		p.cancel()
 		p.workers.Wait()
 	}

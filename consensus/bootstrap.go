@@ -24,7 +24,7 @@ func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	}
 	defer c.life.gate.Leave()
 	err := ErrClosed
-	c.guard.exclusively(func() { err = c.storeFirst(firstMembers(peers)) })
+	c.guard.Exclusively(func() { err = c.storeFirst(firstMembers(peers)) })
 	if err != nil {
 		return fmt.Errorf("bootstrap cluster: %w", err)
 	}
@@ -48,7 +48,7 @@ func firstMembers(peers []peer.ID) raft.Configuration {
 }
 
 // storeFirst stores the configuration as the first log entry. The caller must run it within
-// raftGuard.exclusively, so that nothing else reaches raft.
+// Guard.Exclusively, so that nothing else reaches raft.
 //
 // Upstream: raft's BootstrapCluster refuses a peer that has a term (HasExistingState). A vote
 // request from another founding member is enough to set one. If that member died before it sent the
@@ -72,7 +72,7 @@ func (c *Consensus) storeFirst(conf raft.Configuration) error {
 	for {
 		term := c.raft.CurrentTerm()
 		// No leader has sent this append, so the fields that name a leader stay empty.
-		resp, err := c.guard.append(&raft.AppendEntriesRequest{
+		resp, err := c.guard.Append(&raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term,
 			Entries: []*raft.Log{first},
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -27,8 +28,8 @@ type founder struct {
 func asFounder(t *testing.T, m *member) founder {
 	t.Helper()
 	m.stop()
-	return founder{t, m.id, newRaftTransport(newStreamLayer(m.opts.Host),
-		newRaftLogger(pintest.Logger())), m, termOf(time.Now(), 0)}
+	return founder{t, m.id, raftguard.NewTransport(raftguard.NewStreamLayer(m.opts.Host),
+		newRaftLogger(pintest.Logger())), m, uint64(time.Now().UnixMilli()) + raftguard.TermStep}
 }
 
 // die ends the founder for good.
@@ -125,11 +126,11 @@ func TestBootstrapKeepsTermAndVote(t *testing.T) {
 	tc.peers[2].stop() // no voter is left to elect the peer
 	testkit.Must(t, m.Bootstrap(tc.ids()))
 	for range 2 {
-		vote, err := m.stores.terms.GetUint64([]byte(keyVoteTerm))
+		vote, err := m.stores.terms.GetUint64([]byte("LastVoteTerm"))
 		if err != nil || vote != term {
 			t.Errorf("the last vote was in term %d, %v, want %d", vote, err, term)
 		}
-		candidate, err := m.stores.terms.Get([]byte(keyVoteCandidate))
+		candidate, err := m.stores.terms.Get([]byte("LastVoteCand"))
 		if err != nil || string(candidate) != f.id.String() {
 			t.Errorf("the last vote was for %s, %v", candidate, err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/loops"
 )
 
@@ -30,7 +31,7 @@ type compactor struct {
 	snapshots raft.SnapshotStore
 	weights   *logWeights
 	disk      *diskWatch
-	tracker   *followerTracker
+	guard     *raftguard.Guard
 	life      *lifetime
 	// running tracks the goroutine of run. It is not in lifetime.background, because a running
 	// snapshot ends only when raft stops.
@@ -123,8 +124,8 @@ func (c *compactor) firstTrailing(u logUsage) uint64 {
 func (c *compactor) firstRetained(u logUsage) uint64 {
 	limit := min(retainedSnapshots*max(u.snapshotBytes, c.opts.snapshotWeight), u.spareBytes)
 	first, term := u.snapshot, c.raft.CurrentTerm()
-	for _, s := range serversOf(c.raft) {
-		reached := c.tracker.reached(s.ID, term)
+	for _, s := range raftguard.Servers(c.raft) {
+		reached := c.guard.Reached(s.ID, term)
 		if reached > 0 && reached >= u.first && c.weights.after(reached) <= limit {
 			first = min(first, reached) // the next append needs the term of that entry
 		}

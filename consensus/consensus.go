@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -51,10 +52,10 @@ type Consensus struct {
 
 	stores   *stores
 	machine  *pinset.Machine
-	streams  *streamLayer
+	streams  *raftguard.StreamLayer
 	raft     *raft.Raft
-	entries  *raft.LogCache // raft's log
-	guard    *raftGuard     // filters the calls between the network and raft
+	entries  *raft.LogCache   // raft's log
+	guard    *raftguard.Guard // filters the calls between the network and raft
 	leaders  *leaderWatch
 	methods  methods
 	proposer *proposer
@@ -133,20 +134,18 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	return c, nil
 }
 
-const (
-	// maxAppendEntries is the number of entries that one append may carry.
-	maxAppendEntries = 512
-	// cachedEntries is how many of the latest entries stay in memory, so that raft need not read them
-	// back to send and apply them. It is small, because an entry may have megabytes.
-	cachedEntries = 16
-)
+// cachedEntries is how many of the latest entries stay in memory, so that raft need not read them
+// back to send and apply them. It is small, because an entry may have megabytes.
+const cachedEntries = 16
 
 // startRaft starts raft with its transport, and creates the parts that use it.
 func (c *Consensus) startRaft() error {
 	logger := newRaftLogger(c.log)
-	c.streams = newStreamLayer(c.host)
-	transport := newGuard(newRaftTransport(c.streams, logger.Named(netPart)), c.stores, c.opts)
-	transport.diskHung, transport.abstains = c.disk.isHung, c.disk.abstains
+	c.streams = raftguard.NewStreamLayer(c.host)
+	transport := raftguard.New(raftguard.NewTransport(c.streams, logger.Named(netPart)),
+		raftguard.Options{Heartbeat: c.opts.Heartbeat, Terms: c.stores.terms, Log: c.stores.log,
+			Snapshots: c.stores.snapshots, Applied: c.machine.Applied, DiskHung: c.disk.isHung,
+			Abstains: c.disk.abstains, Logger: c.log, Fatal: c.opts.Fatal})
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
 	// A peer that is opened only for stale reads takes an ID that no voter has, so that raft never
@@ -161,7 +160,7 @@ func (c *Consensus) startRaft() error {
 	// After CommitTimeout, an idle raft leader sends its commit index to the followers. That matters
 	// only if a commit notice was lost.
 	conf.CommitTimeout = c.opts.Heartbeat / 4
-	conf.MaxAppendEntries = maxAppendEntries
+	conf.MaxAppendEntries = raftguard.MaxAppendEntries
 	conf.BatchApplyCh = true
 	conf.SnapshotThreshold, conf.TrailingLogs = math.MaxUint64, math.MaxUint64 // see compactor
 	conf.NoLegacyTelemetry = true
@@ -174,19 +173,19 @@ func (c *Consensus) startRaft() error {
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 		defer cancel()
-		return errors.Join(fmt.Errorf("start raft: %w", err), c.streams.disconnect(ctx),
+		return errors.Join(fmt.Errorf("start raft: %w", err), c.streams.Disconnect(ctx),
 			transport.Close())
 	}
 	c.stores.log.Arm()
 	c.raft, c.guard = r, transport
-	transport.serve(r)
-	transport.serving.Go(func() { c.streams.releaseDeadStreams(transport.NetworkTransport) })
+	transport.Serve(r, c.entries)
+	transport.ReleaseDeadStreams(c.streams)
 	c.leaders = watchLeader(r, c.disk.isHung, &c.opts, c.life.closing)
 	c.createParts()
 	if len(c.RaftConfig.servers()) > 1 && slices.Equal(c.RaftConfig.Voters(), []peer.ID{c.id}) {
 		// A sole voter sends no vote requests, so the guard would never notice that its term is below its
 		// floor.
-		transport.exclusively(transport.raiseTerm)
+		transport.RaiseTerm()
 	}
 	return nil
 }
@@ -202,10 +201,10 @@ func (c *Consensus) createParts() {
 	c.reads = &readBarriers{id: c.id, opts: o, raft: c.raft, guard: c.guard, machine: c.machine,
 		leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life,
 		entries: c.entries, waitApplied: c.WaitApplied}
-	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, tracker: &c.guard.tracker,
+	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, guard: c.guard,
 		disk: c.disk, leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life}
 	c.compactor = &compactor{opts: o, raft: c.raft, log: c.entries, snapshots: c.stores.snapshots,
-		weights: c.stores.weights, disk: c.disk, tracker: &c.guard.tracker, life: c.life}
+		weights: c.stores.weights, disk: c.disk, guard: c.guard, life: c.life}
 	c.succession = &succession{d: &autopilotDelegate{id: c.id, opts: o, raft: c.raft,
 		leaders: c.leaders, config: c.RaftConfig, leadership: c.Leadership, methods: &c.methods,
 		life: c.life, changeMember: c.changeMemberAsLeader, commit: c.Commit, markSpares: c.markSpares,
@@ -216,7 +215,7 @@ func (c *Consensus) createParts() {
 
 // newRaft is raft.NewRaft with its panic converted to an error. Upstream: NewRaft panics when it
 // cannot read an entry of the log.
-func (c *Consensus) newRaft(conf *raft.Config, t *raftGuard) (r *raft.Raft, err error) {
+func (c *Consensus) newRaft(conf *raft.Config, t *raftguard.Guard) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%v", p)
@@ -227,11 +226,10 @@ func (c *Consensus) newRaft(conf *raft.Config, t *raftGuard) (r *raft.Raft, err 
 		return nil, err
 	}
 	c.entries, err = raft.NewLogCache(cachedEntries,
-		observedLog{log, c.disk, c.stores.weights, c.opts.Observe.Log, t.sendEarly})
+		observedLog{log, c.disk, c.stores.weights, c.opts.Observe.Log, t.SendEarly})
 	if err != nil {
 		return nil, err
 	}
-	t.entries = c.entries
 	snapshots = observedSnapshots{snapshots, c.opts.Observe.Snapshot, c.counters.countSnapshot}
 	return raft.NewRaft(conf, c.machine, c.entries, c.stores.terms, snapshots, t)
 }
@@ -287,8 +285,8 @@ func (c *Consensus) close() error {
 	defer cancel()
 	// raft is still running here, so every call waiting for it returns.
 	return errors.Join(
-		wrapError("wait for calls of raft", waitContext(step, c.stopCalls)),
-		wrapError("wait for background work", waitContext(step, c.life.background.Close)),
+		wrapError("wait for calls of raft", syncs.Wait(step, c.stopCalls)),
+		wrapError("wait for background work", syncs.Wait(step, c.life.background.Close)),
 		c.stopRaft(),
 		c.stores.close())
 }
@@ -318,9 +316,9 @@ func (c *Consensus) stopRaft() error {
 	defer cancel()
 	// A running snapshot or restore would delay raft's shutdown.
 	c.machine.Stop()
-	cut := c.streams.disconnect(ctx)
+	cut := c.streams.Disconnect(ctx)
 	c.leaders.close()
-	c.guard.tracker.releaseHeartbeats() // raft waits for the heartbeats that are held back
+	c.guard.ReleaseHeartbeats() // raft waits for the heartbeats that are held back
 	stopped := c.raft.Shutdown().Error()
 	c.compactor.running.Wait()
 	return errors.Join(cut, wrapError("stop raft", stopped))

@@ -15,7 +15,7 @@ const (
 	// diskInterval is the interval between disk checks.
 	diskInterval = time.Second
 	// hangBeats is how many heartbeats a log write may take before the disk counts as hung. A leader
-	// then steps down: see raftGuard.
+	// then steps down: see raftguard.Guard.
 	hangBeats = 5
 	// logPatience is how long one operation of the log may take on a busy disk. It is short, because
 	// the peer applies no change meanwhile.

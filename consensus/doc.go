@@ -21,17 +21,12 @@
 //   - A barrier waits until this peer has applied everything acknowledged before. A stale read
 //     skips the barrier. Concurrent barriers share a round: one request to the leader.
 //   - A leased value is a credential, name or denial. A peer reads it locally during its lease.
-//   - The guard (raftGuard) stands between the network and raft, and corrects raft's calls.
-//   - A peer's term floor is the lowest term in which it votes. A peer has diverged if it has
-//     committed an entry that the cluster has lost.
 //   - To campaign is to start an election. A transfer, or handover, passes the leadership on.
 //   - A member is silent while it does not respond to the leader, and stable once it has been
 //     healthy for Options.Stabilization.
 //   - A spare is a member that has caught up, and has no vote because there are enough voters.
 //   - The autopilot (hashicorp/raft-autopilot) promotes and removes members for the leader. An
 //     heir is a new member that takes the place of an old one.
-//   - An append is raft's AppendEntries call. A commit notice is an empty append that announces a
-//     commit.
 //   - The owner of a context is the account that a request acts for. An action is the request's
 //     entry in the audit log.
 //   - A charge counts a pin toward an account's quota. Settling it records the pin's size. A
@@ -39,8 +34,8 @@
 //   - An interim pin holds unfinished work, and counts only with its bytes.
 //   - The payer is the account whose quota a call uses.
 //
-// A comment with "Upstream:" names a behaviour of hashicorp/raft 1.7.3 that the code corrects.
-// Check each one when you update that module.
+// Package raftguard has most corrections of hashicorp/raft. Here too, a comment with "Upstream:"
+// names a behaviour of that module that the code corrects. Check each one when you update it.
 //
 // Start with consensus.go (Open, Close and their parts), then read.go for reads and batch.go for
 // the path of a write. Package pinset is the state machine, package raftstore raft's storage.

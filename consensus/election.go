@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -115,7 +116,8 @@ func (c *campaign) due(leader peer.ID) bool {
 	}
 	// Wait one Heartbeat between campaigns. Skip the wait if this peer's term has jumped since the
 	// last campaign, which happens when that campaign was below a voter's floor.
-	failed := now.Sub(c.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < c.term+termStep/2
+	failed := now.Sub(c.lastRun) < c.opts.Heartbeat &&
+		c.raft.CurrentTerm() < c.term+raftguard.TermStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {
 		return false

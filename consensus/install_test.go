@@ -323,6 +323,6 @@ func TestUninstalledSnapshotCoversNothing(t *testing.T) {
 func (m *member) receive(command any, body string) error {
 	replies := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: command, Reader: strings.NewReader(body), RespChan: replies}
-	m.guard.exclusively(func() { m.guard.handle(rpc) })
+	m.guard.Receive(rpc)
 	return (<-replies).Error
 }

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/loops"
 )
@@ -122,7 +123,7 @@ var errCannotTell = errors.New("cannot tell whether its machine is gone")
 
 const (
 	// batchBytes bounds the size of a batch, because large entries slow down every follower's append.
-	batchBytes = 1 << 20
+	batchBytes = raftguard.MaxAppendBytes
 	// queueBytes bounds the memory of waiting operations.
 	queueBytes = 64 << 20
 )

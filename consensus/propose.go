@@ -144,11 +144,10 @@ func (p *proposer) appendAsLeader(entry []byte) (proposal, error) {
 	if !p.disk.hasSpace() && !pinset.IsUrgentEntry(entry) {
 		return proposal{}, ErrDiskFull
 	}
-	p.guard.tracker.proposing.Add(1)
+	p.guard.BeginProposal()
 	f := p.raft.Apply(entry, enqueueTimeout)
 	err := f.Error()
-	p.guard.tracker.proposing.Add(-1)
-	p.guard.announceCommit()
+	p.guard.EndProposal()
 	if leftLogUnchanged(err) {
 		return proposal{}, errNotLeader
 	}

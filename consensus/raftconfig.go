@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 )
 
 // RaftConfig lists the members and their votes. Every call reads raft's latest configuration, which
@@ -26,16 +27,7 @@ type RaftConfig struct {
 	peerIDs sync.Map // caches the decoded peer.ID of each raft.ServerID
 }
 
-func (c *RaftConfig) servers() []raft.Server { return serversOf(c.raft) }
-
-func serversOf(r raftProgress) []raft.Server {
-	// GetConfiguration reads from memory, and does not block.
-	f := r.GetConfiguration()
-	if f.Error() != nil {
-		return nil
-	}
-	return f.Configuration().Servers
-}
+func (c *RaftConfig) servers() []raft.Server { return raftguard.Servers(c.raft) }
 
 // peerOf decodes the ID of a server. It caches the result, because most requests list the members.
 func (c *RaftConfig) peerOf(server raft.ServerID) (peer.ID, error) {
@@ -133,6 +125,6 @@ func (c *RaftConfig) isReachable(id peer.ID) bool {
 	if c.opts.Host.Network().Connectedness(id) != network.Connected {
 		return false
 	}
-	known, err := c.opts.Host.Peerstore().SupportsProtocols(id, raftProtocol)
+	known, err := c.opts.Host.Peerstore().SupportsProtocols(id, raftguard.Protocol)
 	return err == nil && len(known) > 0
 }

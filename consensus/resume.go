@@ -36,7 +36,7 @@ func (s *stores) resumed() (logStore, raft.SnapshotStore, error) {
 	}
 	snapshots := &resumedSnapshots{SnapshotStore: s.snapshots}
 	snapshots.point.Store(point)
-	return resumedLog{s.log, position{stored.Index, stored.Term}}, snapshots, nil
+	return resumedLog{s.log, stored}, snapshots, nil
 }
 
 // resumePoint returns the metadata of a snapshot that ends at an index after the stored snapshot.
@@ -75,14 +75,14 @@ func (s *resumedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 // sends the placeholder, because it does not find the entry before it.
 type resumedLog struct {
 	logStore
-	snapshot position
+	snapshot raft.SnapshotMeta
 }
 
 // GetLog implements raft.LogStore.
 func (l resumedLog) GetLog(index uint64, out *raft.Log) error {
 	err := l.logStore.GetLog(index, out)
-	if index > 0 && index == l.snapshot.index && errors.Is(err, raft.ErrLogNotFound) {
-		*out = raft.Log{Index: index, Term: l.snapshot.term, Type: raft.LogNoop}
+	if index > 0 && index == l.snapshot.Index && errors.Is(err, raft.ErrLogNotFound) {
+		*out = raft.Log{Index: index, Term: l.snapshot.Term, Type: raft.LogNoop}
 		return nil
 	}
 	return err

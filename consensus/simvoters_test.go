@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -244,8 +245,8 @@ func loseBesideEdge(e *electorate) error {
 // its demotion. The voters must adopt that term, or it deposes each of their leaders.
 func advanceSpare(e *electorate) error {
 	spare := e.inZone("a", false)[0].up()
-	term := spare.Status().Term + 10*termStep
-	spare.guard.deliver(raft.RPC{RespChan: make(chan raft.RPCResponse, 1),
+	term := spare.Status().Term + 10*raftguard.TermStep
+	spare.guard.Receive(raft.RPC{RespChan: make(chan raft.RPCResponse, 1),
 		Command: &raft.RequestVoteRequest{Term: term, LeadershipTransfer: true,
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}})
 	if err := e.settle("abc"); err != nil {
@@ -271,8 +272,8 @@ func restartOnlyVoter(e *electorate) error {
 	if err := errors.Join(voter.start(), e.settle("a")); err != nil {
 		return err
 	}
-	if l := voter.up(); l.Status().Term < l.guard.termFloor {
-		return fmt.Errorf("it leads term %d, below its floor %d", l.Status().Term, l.guard.termFloor)
+	if l := voter.up(); l.Status().Term < l.guard.TermFloor() {
+		return fmt.Errorf("it leads term %d, below its floor %d", l.Status().Term, l.guard.TermFloor())
 	}
 	return nil
 }

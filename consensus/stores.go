@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/consensus/raftstore"
 	"github.com/underlay/underlay/internal/disk"
 )
@@ -19,7 +20,7 @@ import (
 type stores struct {
 	machine   *pinset.Machine
 	log       logStore
-	terms     *termStore // raft's term and vote, which the logStore holds
+	terms     *raftguard.TermStore // raft's term and vote, which the logStore holds
 	snapshots raft.SnapshotStore
 	weights   *logWeights
 
@@ -86,7 +87,7 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	if err != nil {
 		return s, err
 	}
-	s.terms, err = newTermStore(s.log)
+	s.terms, err = raftguard.NewTermStore(s.log)
 	if err != nil {
 		return s, err
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/raftguard"
 )
 
 // Upstream: to transfer leadership to a voter that is behind, raft's leadershipTransfer sends a
@@ -28,7 +30,7 @@ type Leadership struct {
 	id      peer.ID
 	opts    *Options
 	raft    *raft.Raft
-	tracker *followerTracker
+	guard   *raftguard.Guard
 	disk    *diskWatch
 	leaders *leaderWatch
 	config  *RaftConfig
@@ -131,7 +133,7 @@ func (l *Leadership) successors(term uint64) []peer.ID {
 	reach := make(map[peer.ID]uint64)
 	var ids []peer.ID
 	for _, id := range l.config.Voters() {
-		reach[id] = l.tracker.lastAcknowledged(raft.ServerID(id.String()), term)
+		reach[id] = l.guard.LastAcknowledged(raft.ServerID(id.String()), term)
 		if id != l.id && l.config.isReachable(id) && reach[id] >= failed[id].lastIndex {
 			ids = append(ids, id)
 		}

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"errors"
@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
-func testTerms(t *testing.T, store raft.StableStore, term uint64) *termStore {
+func testTerms(t *testing.T, store raft.StableStore, term uint64) *TermStore {
 	t.Helper()
 	testkit.Must(t, store.SetUint64([]byte(keyCurrentTerm), term))
-	terms, err := newTermStore(store)
+	terms, err := NewTermStore(store)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func (o other) serve() {
 func tcpTransport(t *testing.T) *raft.NetworkTransport {
 	t.Helper()
 	transport, err := raft.NewTCPTransportWithLogger("127.0.0.1:0", nil, 1, time.Second,
-		newRaftLogger(pintest.Logger()))
+		hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func TestHeartbeatMeetsElection(t *testing.T) {
 		}
 	}()
 	conf := raft.DefaultConfig()
-	conf.LocalID, conf.Logger = "here", newRaftLogger(pintest.Logger())
+	conf.LocalID, conf.Logger = "here", hclog.NewNullLogger()
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = 50*time.Millisecond,
 		50*time.Millisecond, 50*time.Millisecond
 	store := &lateStore{InmemStore: raft.NewInmemStore(), held: make(chan struct{}, 1),
@@ -190,13 +190,12 @@ func TestHeartbeatMeetsElection(t *testing.T) {
 		}}); err != nil {
 		t.Fatal(err)
 	}
-	terms, err := newTermStore(store)
+	terms, err := NewTermStore(store)
 	if err != nil {
 		t.Fatal(err)
 	}
-	guard := newGuard(here, &stores{terms: terms, log: memLog{store.InmemStore},
-		snapshots: snapshots}, Options{})
-	guard.termFloor, guard.applied = 0, func() uint64 { return 0 }
+	guard := New(here, testOptions(t, terms, store.InmemStore, snapshots))
+	guard.termFloor = 0
 	r, err := raft.NewRaft(conf, &raft.MockFSM{}, store, terms, snapshots, guard)
 	if err != nil {
 		t.Fatal(err)
@@ -207,7 +206,7 @@ func TestHeartbeatMeetsElection(t *testing.T) {
 		}
 	}()
 	store.armed.Store(true)
-	guard.serve(r)
+	guard.Serve(r, store)
 
 	beat := sync.OnceValue(func() <-chan error {
 		replied := make(chan error, 1)

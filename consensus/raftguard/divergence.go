@@ -1,10 +1,12 @@
-package consensus
+package raftguard
 
 import (
 	"fmt"
 	"io"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A committed entry is final. Upstream: raft's appendEntries deletes any entries of a follower that
@@ -28,14 +30,18 @@ func positions(req *raft.AppendEntriesRequest) []position {
 	return all
 }
 
+// AgreedTerm returns the latest term whose leader is known to have all of this peer's committed
+// entries.
+func (g *Guard) AgreedTerm() uint64 { return g.agreedTerm.Load() }
+
 // lastCommitted returns the highest index that this peer has applied or that raft reports as
 // committed. It does not consult the snapshot.
-func (g *raftGuard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
+func (g *Guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
 // compare reports whether the leader's entry e differs from this peer's entry at the same index,
 // and returns the term of this peer's entry. If that entry was compacted into the snapshot, the
 // snapshot's term serves as an upper bound for its term.
-func (g *raftGuard) compare(e, snapshot position) (own uint64, differs bool) {
+func (g *Guard) compare(e, snapshot position) (own uint64, differs bool) {
 	var entry raft.Log
 	switch {
 	case e.index == snapshot.index:
@@ -51,7 +57,7 @@ func (g *raftGuard) compare(e, snapshot position) (own uint64, differs bool) {
 // checkAppend fails with ErrDiverged if an append contradicts an entry that this peer has
 // committed. It skips appends that continue this peer's log, and those from an earlier term, which
 // raft ignores.
-func (g *raftGuard) checkAppend(req *raft.AppendEntriesRequest) error {
+func (g *Guard) checkAppend(req *raft.AppendEntriesRequest) error {
 	last, err := g.log.LastIndex()
 	if err == nil && last > 0 && req.PrevLogEntry == last || req.Term < g.raft.CurrentTerm() {
 		return nil
@@ -77,7 +83,7 @@ func (g *raftGuard) checkAppend(req *raft.AppendEntriesRequest) error {
 // checkSnapshot fails with ErrDiverged if the last entry of a leader's snapshot differs from this
 // peer's entry at that index. Even an uncommitted entry counts, because raft could not resume after
 // such a snapshot.
-func (g *raftGuard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
+func (g *Guard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
 	if own, differs := g.compare(end, g.snapshot()); differs {
 		return divergedError(end, own)
@@ -86,19 +92,19 @@ func (g *raftGuard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 }
 
 func divergedError(theirs position, own uint64) error {
-	return fmt.Errorf("%w: entry %d is of term %d here, and of term %d in the cluster", ErrDiverged,
+	return fmt.Errorf("%w: entry %d is of term %d here, and of term %d in the cluster", pinset.ErrDiverged,
 		theirs.index, own, theirs.term)
 }
 
 // halt makes the guard refuse all calls, and reports the reason.
-func (g *raftGuard) halt(err error) {
+func (g *Guard) halt(err error) {
 	if g.halted.CompareAndSwap(nil, &err) {
 		g.fatal(err)
 	}
 }
 
 // refuse rejects a call if halt was called, and reports whether it did.
-func (g *raftGuard) refuse(rpc raft.RPC) bool {
+func (g *Guard) refuse(rpc raft.RPC) bool {
 	err := g.halted.Load()
 	if err == nil {
 		return false

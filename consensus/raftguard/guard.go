@@ -1,8 +1,7 @@
-package consensus
+package raftguard
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"sync"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 var (
@@ -18,8 +19,8 @@ var (
 	errAbstains = errors.New("the log of this peer refuses entries")
 )
 
-// raftGuard filters calls between the network and a follower's raft. It keeps raft from going back
-// to an older snapshot or an earlier term (see termStore), from electing two leaders for a term
+// Guard filters calls between the network and a follower's raft. It keeps raft from going back
+// to an older snapshot or an earlier term (see TermStore), from electing two leaders for a term
 // (see termfloor.go), and from overwriting committed entries (see divergence.go).
 //
 // Upstream: when a follower's responses are lost, the leader may underestimate how far it has
@@ -28,18 +29,18 @@ var (
 // is older than the follower's log. The follower then drops acknowledged entries, its state goes
 // back, and it panics or restarts endlessly. The guard corrects such calls, which is safe because
 // every snapshot holds only committed entries.
-type raftGuard struct {
+type Guard struct {
 	*raft.NetworkTransport
-	terms     *termStore
+	terms     *TermStore
 	acks      *leaderAcks
 	tracker   followerTracker
 	log       raft.LogStore
-	entries   raft.LogStore // log behind raft's cache, which a deletion must pass; set by newRaft
+	entries   raft.LogStore // log behind raft's cache, which a deletion must pass; set by Serve
 	snapshots raft.SnapshotStore
 	applied   func() uint64 // the state machine's applied index
 	logger    *slog.Logger
 	fatal     func(error)
-	raft      raftProgress  // raft's term and commit index; set by serve
+	raft      Progress      // raft's term and commit index; set by Serve
 	termFloor uint64        // the lowest term in which this peer votes
 	deposedBy atomic.Uint64 // highest term in a follower's refusal, see noteTerm
 	// termTooLow is signalled when this peer campaigns in a term below its floor, or below one that a
@@ -59,13 +60,13 @@ type raftGuard struct {
 }
 
 var (
-	_ raft.Transport   = (*raftGuard)(nil)
-	_ raft.WithClose   = (*raftGuard)(nil)
-	_ raft.WithPreVote = (*raftGuard)(nil)
+	_ raft.Transport   = (*Guard)(nil)
+	_ raft.WithClose   = (*Guard)(nil)
+	_ raft.WithPreVote = (*Guard)(nil)
 )
 
-// raftProgress is the part of raft that the guard reads. *raft.Raft implements it.
-type raftProgress interface {
+// Progress is the part of raft that the guard reads. *raft.Raft implements it.
+type Progress interface {
 	CurrentTerm() uint64
 	CommitIndex() uint64
 	AppliedIndex() uint64
@@ -73,52 +74,78 @@ type raftProgress interface {
 	GetConfiguration() raft.ConfigurationFuture
 }
 
-func newGuard(t *raft.NetworkTransport, s *stores, o Options) *raftGuard {
-	return &raftGuard{
-		NetworkTransport: t, terms: s.terms, acks: newLeaderAcks(), log: s.log, snapshots: s.snapshots,
-		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal,
-		termFloor:  termOf(time.Now(), s.terms.current.Load()),
+// Servers returns the members in raft's latest configuration, which may not be committed yet.
+func Servers(r Progress) []raft.Server {
+	// GetConfiguration reads from memory, and does not block.
+	f := r.GetConfiguration()
+	if f.Error() != nil {
+		return nil
+	}
+	return f.Configuration().Servers
+}
+
+// Options are the parts of a peer that a Guard uses. All are required.
+type Options struct {
+	Heartbeat time.Duration // raft's HeartbeatTimeout
+	Terms     *TermStore    // raft's stable store
+	Log       raft.LogStore // the stored log, without raft's cache
+	Snapshots raft.SnapshotStore
+	Applied   func() uint64 // returns the state machine's applied index
+	DiskHung  func() bool   // reports whether this peer's disk is hung
+	Abstains  func() bool   // reports whether a recent failed log write forbids a campaign
+	Logger    *slog.Logger
+	Fatal     func(error) // is called once if this peer has diverged
+}
+
+// New returns the transport for raft.NewRaft, which calls other peers through t. The caller must
+// call Serve once raft runs. raft's Shutdown calls Close.
+func New(t *raft.NetworkTransport, o Options) *Guard {
+	return &Guard{
+		NetworkTransport: t, terms: o.Terms, acks: newLeaderAcks(), log: o.Log, snapshots: o.Snapshots,
+		applied: o.Applied, logger: o.Logger, fatal: o.Fatal,
+		termFloor:  termOf(time.Now(), o.Terms.current.Load()),
 		termTooLow: make(chan struct{}, 1),
 		rpcs:       make(chan raft.RPC), deliverMu: make(chan struct{}, 1),
 		tracker: followerTracker{heartbeat: o.Heartbeat, followers: make(map[raft.ServerID]*follower),
 			early: make(map[raft.ServerID]*sentAppend), snapshots: make(map[raft.ServerID]sentSnapshot)},
-		stop: make(chan struct{}), diskHung: func() bool { return false },
-		abstains: func() bool { return false },
+		stop: make(chan struct{}), diskHung: o.DiskHung, abstains: o.Abstains,
 	}
 }
 
 // Consumer implements raft.Transport.
-func (g *raftGuard) Consumer() <-chan raft.RPC { return g.rpcs }
+func (g *Guard) Consumer() <-chan raft.RPC { return g.rpcs }
 
 // Close implements raft.WithClose. It waits for the guard's goroutine. It may be called twice.
-func (g *raftGuard) Close() error {
+func (g *Guard) Close() error {
 	g.once.Do(func() { close(g.stop) })
 	err := g.NetworkTransport.Close()
 	g.serving.Wait()
 	return err
 }
 
-// serve passes calls to raft until Close.
-func (g *raftGuard) serve(r raftProgress) {
-	g.raft = r
+// Serve passes calls to raft in the background, until Close. entries is the log as raft uses it.
+func (g *Guard) Serve(r Progress, entries raft.LogStore) {
+	g.raft, g.entries = r, entries
 	g.serving.Go(func() {
 		for {
 			var rpc raft.RPC
 			select {
 			case rpc = <-g.NetworkTransport.Consumer():
 			case <-g.termTooLow:
-				g.exclusively(g.raiseTerm)
+				g.RaiseTerm()
 				continue
 			case <-g.stop:
 				return
 			}
-			g.exclusively(func() { g.handle(rpc) })
+			g.Receive(rpc)
 		}
 	})
 }
 
-// handle responds to a call from another peer, or passes it to raft.
-func (g *raftGuard) handle(rpc raft.RPC) {
+// Receive responds to a call from another peer, or passes it to raft.
+func (g *Guard) Receive(rpc raft.RPC) { g.Exclusively(func() { g.handle(rpc) }) }
+
+func (g *Guard) handle(rpc raft.RPC) {
 	if g.refuse(rpc) || g.intercept(rpc) {
 		return
 	}
@@ -129,9 +156,9 @@ func (g *raftGuard) handle(rpc raft.RPC) {
 	g.deliver(rpc)
 }
 
-// exclusively calls f while calls from other peers, except heartbeats, are held back. Once the
+// Exclusively calls f while calls from other peers, except heartbeats, are held back. Once the
 // guard is closed it may skip f.
-func (g *raftGuard) exclusively(f func()) {
+func (g *Guard) Exclusively(f func()) {
 	select {
 	case g.deliverMu <- struct{}{}:
 	case <-g.stop:
@@ -141,8 +168,9 @@ func (g *raftGuard) exclusively(f func()) {
 	f()
 }
 
-// append passes this peer's own entries to raft as if a leader had sent them.
-func (g *raftGuard) append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+// Append passes entries to raft, without any check, as if a leader had sent them. Call it within
+// Exclusively.
+func (g *Guard) Append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
 	resp, err := g.call(req, nil)
 	if err != nil {
 		return nil, err
@@ -151,19 +179,19 @@ func (g *raftGuard) append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesR
 }
 
 // call passes a command to raft and waits for the response. Only a snapshot has a body.
-func (g *raftGuard) call(command any, body io.Reader) (any, error) {
+func (g *Guard) call(command any, body io.Reader) (any, error) {
 	reply := make(chan raft.RPCResponse, 1)
 	g.deliver(raft.RPC{Command: command, Reader: body, RespChan: reply})
 	select {
 	case a := <-reply:
 		return a.Response, a.Error
 	case <-g.stop:
-		return nil, ErrClosed
+		return nil, pinset.ErrClosed
 	}
 }
 
 // deliver passes a call to raft's main loop.
-func (g *raftGuard) deliver(rpc raft.RPC) {
+func (g *Guard) deliver(rpc raft.RPC) {
 	select {
 	case g.rpcs <- rpc:
 	case <-g.stop:
@@ -175,7 +203,7 @@ func (g *raftGuard) deliver(rpc raft.RPC) {
 // A leader with a hung disk sends nothing, so that the others elect another one. Upstream: raft's
 // heartbeat goroutines never write, so they would go on, while leaderLoop waits for the disk and
 // never reaches checkLeaderLease.
-func (g *raftGuard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+func (g *Guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	g.tracker.holdHeartbeat(id, req)
 	if g.diskHung() {
@@ -199,7 +227,7 @@ func (g *raftGuard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	if !isHeartbeat(req) {
 		g.tracker.recordAck(id, target, sent.req)
 	}
-	g.announceCommit()
+	g.AnnounceCommit()
 	return nil
 }
 
@@ -209,7 +237,7 @@ func (g *raftGuard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 // keeps it from campaigning. The former leader campaigns first, and would win and step down again
 // and again. Here it does not campaign for a while. The ban ends because the peer may have disk
 // space again, and be the only reachable voter with all committed entries.
-func (g *raftGuard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
+func (g *Guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if g.abstains() {
 		return errAbstains
@@ -218,98 +246,12 @@ func (g *raftGuard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 }
 
 // SetHeartbeatHandler implements raft.Transport. Heartbeats from any term but the current one go to
-// raft's main loop. Upstream: processHeartbeat would set the term outside that loop, see termStore.
-func (g *raftGuard) SetHeartbeatHandler(handle func(raft.RPC)) {
+// raft's main loop. Upstream: processHeartbeat would set the term outside that loop, see TermStore.
+func (g *Guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		if !ok || !g.terms.whileCurrent(req.Term, func() { handle(rpc) }) {
 			g.deliver(rpc)
 		}
 	})
-}
-
-// intercept checks an incoming RPC. It returns true if it has taken care of the response, and false
-// if the caller must still pass the RPC to raft.
-func (g *raftGuard) intercept(rpc raft.RPC) bool {
-	switch req := rpc.Command.(type) {
-	case *raft.RequestVoteRequest:
-		if g.belowFloor(req) {
-			g.raiseTerm()
-		}
-	case *raft.AppendEntriesRequest:
-		if err := g.checkAppend(req); err != nil {
-			g.halt(err)
-			return g.refuse(rpc)
-		}
-		g.relayAppend(rpc, req)
-		return true
-	case *raft.InstallSnapshotRequest:
-		now := g.raft.CurrentTerm()
-		if req.Term < now {
-			return false
-		}
-		if err := g.checkSnapshot(req); err != nil {
-			g.halt(err)
-			return g.refuse(rpc)
-		}
-		if !g.covers(req.LastLogIndex, req.LastLogTerm) {
-			return false
-		}
-		// Drain the skipped snapshot, because raft would mistake its bytes for the next call.
-		_, err := io.Copy(io.Discard, rpc.Reader)
-		if err == nil && req.Term > now {
-			// Refuse the snapshot until raft has learned the sender's newer term from the next heartbeat.
-			err = errNewTerm
-		}
-		if err != nil {
-			err = fmt.Errorf("skip snapshot of entry %d: %w", req.LastLogIndex, err)
-		}
-		rpc.Respond(&raft.InstallSnapshotResponse{Term: now, Success: err == nil}, err)
-		return true
-	}
-	return false
-}
-
-// relayAppend passes an append to raft and relays the response. On success, this peer's log matches
-// the leader's up to the request's last entry.
-func (g *raftGuard) relayAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
-	if err := g.dropOldLog(); err != nil {
-		rpc.Respond(nil, err)
-		return
-	}
-	reach := req.PrevLogEntry + uint64(len(req.Entries))
-	g.trim(req)
-	resp, err := g.append(req)
-	if err == nil && resp.Success && reach >= g.lastCommitted() {
-		g.agreedTerm.Store(req.Term)
-	}
-	rpc.Respond(resp, err)
-}
-
-// trim adjusts a request that begins before the end of this peer's log.
-//
-// It lowers the commit index to the request's last entry. Upstream: raft's appendEntries bounds
-// that index by the end of the follower's log, not of the request. It would thus commit later
-// entries of a deposed leader.
-//
-// It also removes the entries that this peer's snapshot covers. The rest then claims to follow
-// entry 0, for which appendEntries looks up no previous entry. That is safe, since the leader's
-// entries and ours are equal up to the snapshot.
-func (g *raftGuard) trim(req *raft.AppendEntriesRequest) {
-	if req.PrevLogEntry >= g.raft.LastIndex() || isHeartbeat(req) {
-		// No change is needed if the request begins at or after the end of this peer's log.
-		return
-	}
-	snapshot := g.installed(g.snapshot())
-	confirmed := max(snapshot, req.PrevLogEntry+uint64(len(req.Entries)))
-	req.LeaderCommitIndex = min(req.LeaderCommitIndex, confirmed)
-	var e raft.Log
-	if req.PrevLogEntry == 0 || req.PrevLogEntry > snapshot ||
-		g.log.GetLog(req.PrevLogEntry, &e) == nil {
-		return
-	}
-	for len(req.Entries) > 0 && req.Entries[0].Index <= snapshot {
-		req.Entries = req.Entries[1:]
-	}
-	req.PrevLogEntry, req.PrevLogTerm = 0, 0
 }

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 
 func TestLargeAppendIsSentInParts(t *testing.T) {
 	req := &raft.AppendEntriesRequest{PrevLogEntry: 10, PrevLogTerm: 1, LeaderCommitIndex: 20}
-	for i, size := range []int{batchBytes / 2, batchBytes / 2, 2 * batchBytes, 1, 1} {
+	for i, size := range []int{MaxAppendBytes / 2, MaxAppendBytes / 2, 2 * MaxAppendBytes, 1, 1} {
 		req.Entries = append(req.Entries,
 			&raft.Log{Index: uint64(11 + i), Term: uint64(2 + i), Data: make([]byte, size)})
 	}

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"context"
@@ -16,22 +16,24 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-const raftProtocol protocol.ID = "/underlay/raft/1"
+// Protocol is the libp2p protocol of raft's calls.
+const Protocol protocol.ID = "/underlay/raft/1"
 
 // dialWait is how long a dial waits for an unreachable peer to return. raft doubles its pause after
 // each failed call, up to ten seconds. A waiting dial causes fewer failures and so keeps that pause
 // short. A restarted peer then gets its entries immediately.
 const dialWait = 15 * time.Second
 
-// streamLayer carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike
-// raft's own transport it can wait for the handlers of incoming streams: see disconnect.
-type streamLayer struct {
+// StreamLayer carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike
+// raft's own transport it can wait for the handlers of incoming streams: see Disconnect.
+type StreamLayer struct {
 	host     host.Host
 	incoming chan net.Conn
-	// ctx is the context of outgoing dials. disconnect cancels it.
+	// ctx is the context of outgoing dials. Disconnect cancels it.
 	ctx      context.Context
 	cancel   context.CancelFunc
 	closed   chan struct{} // closed by Close, to unblock Accept
@@ -46,10 +48,11 @@ type streamLayer struct {
 	connLost     syncs.Broadcast // signalled when a connection to any peer closes
 }
 
-var _ raft.StreamLayer = (*streamLayer)(nil)
+var _ raft.StreamLayer = (*StreamLayer)(nil)
 
-func newStreamLayer(h host.Host) *streamLayer {
-	s := &streamLayer{
+// NewStreamLayer begins to accept streams of Protocol on h. The caller must call Disconnect.
+func NewStreamLayer(h host.Host) *StreamLayer {
+	s := &StreamLayer{
 		host:     h,
 		incoming: make(chan net.Conn),
 		closed:   make(chan struct{}),
@@ -61,12 +64,12 @@ func newStreamLayer(h host.Host) *streamLayer {
 		DisconnectedF: func(network.Network, network.Conn) { s.connLost.Wake() },
 	}
 	h.Network().Notify(s.notifiee)
-	h.SetStreamHandler(raftProtocol, s.handle)
+	h.SetStreamHandler(Protocol, s.handle)
 	return s
 }
 
-// newRaftTransport returns raft's transport over a stream layer.
-func newRaftTransport(layer raft.StreamLayer, logger hclog.Logger) *raft.NetworkTransport {
+// NewTransport returns raft's transport over a stream layer.
+func NewTransport(layer raft.StreamLayer, logger hclog.Logger) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: layer, MaxPool: 3, Timeout: 5 * time.Second, Logger: logger,
 		// No pipelining. raft's pipeline deadlocks when a follower refuses an append while two more are
@@ -75,7 +78,7 @@ func newRaftTransport(layer raft.StreamLayer, logger hclog.Logger) *raft.Network
 	})
 }
 
-func (s *streamLayer) handle(st network.Stream) {
+func (s *StreamLayer) handle(st network.Stream) {
 	c := s.wrap(st, true)
 	if c == nil {
 		return
@@ -87,9 +90,9 @@ func (s *streamLayer) handle(st network.Stream) {
 	}
 }
 
-// wrap registers a stream. After disconnect has shut the transport down, it resets the stream and
+// wrap registers a stream. After Disconnect has shut the transport down, it resets the stream and
 // returns nil.
-func (s *streamLayer) wrap(st network.Stream, incoming bool) *conn {
+func (s *StreamLayer) wrap(st network.Stream, incoming bool) *conn {
 	c := &conn{Stream: st, layer: s, incoming: incoming}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,9 +107,9 @@ func (s *streamLayer) wrap(st network.Stream, incoming bool) *conn {
 	return c
 }
 
-// Accept implements net.Listener. After disconnect has reset all streams, Accept blocks until
+// Accept implements net.Listener. After Disconnect has reset all streams, Accept blocks until
 // Close.
-func (s *streamLayer) Accept() (net.Conn, error) {
+func (s *StreamLayer) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.incoming:
 		return c, nil
@@ -116,16 +119,16 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. raft calls it when it shuts down.
-func (s *streamLayer) Close() error {
+func (s *StreamLayer) Close() error {
 	s.once.Do(func() { close(s.closed) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (s *streamLayer) Addr() net.Addr { return peerAddr(s.host.ID()) }
+func (s *StreamLayer) Addr() net.Addr { return peerAddr(s.host.ID()) }
 
 // Dial implements raft.StreamLayer.
-func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (s *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, err := peer.Decode(string(address))
 	if err != nil {
 		return nil, fmt.Errorf("dial raft peer %q: %w", address, err)
@@ -145,16 +148,16 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	}
 }
 
-func (s *streamLayer) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
+func (s *StreamLayer) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	st, err := s.host.NewStream(ctx, id, raftProtocol)
+	st, err := s.host.NewStream(ctx, id, Protocol)
 	if err != nil {
 		return nil, err
 	}
 	c := s.wrap(st, false)
 	if c == nil {
-		return nil, ErrClosed
+		return nil, pinset.ErrClosed
 	}
 	return c, nil
 }
@@ -162,7 +165,7 @@ func (s *streamLayer) dial(id peer.ID, timeout time.Duration) (net.Conn, error) 
 // awaitPeer waits until a disconnected peer connects to this one. It returns false if the timer
 // hold fires or the transport shuts down first. It returns false immediately for a connected peer,
 // because that peer has refused the stream.
-func (s *streamLayer) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
+func (s *StreamLayer) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
 	if s.host.Network().Connectedness(id) == network.Connected {
 		return false
 	}
@@ -181,12 +184,18 @@ func (s *streamLayer) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-ch
 	}
 }
 
-// releaseDeadStreams removes the streams of closed connections from t's pool, until disconnect.
+// ReleaseDeadStreams runs releaseDeadStreams in the background for s, the layer of this guard's
+// transport. Call [StreamLayer.Disconnect] before Close, which waits for it.
+func (g *Guard) ReleaseDeadStreams(s *StreamLayer) {
+	g.serving.Go(func() { s.releaseDeadStreams(g.NetworkTransport) })
+}
+
+// releaseDeadStreams removes the streams of closed connections from t's pool, until Disconnect.
 //
 // Upstream: NetworkTransport releases a pooled stream, and its buffer of 256 KiB, only when a call
 // on that stream fails. Nothing calls a former member, and CloseStreams would end the streams of
 // all members. Each dead stream therefore gets an empty pre-vote, which no peer would act on.
-func (s *streamLayer) releaseDeadStreams(t *raft.NetworkTransport) {
+func (s *StreamLayer) releaseDeadStreams(t *raft.NetworkTransport) {
 	for {
 		connLost := s.connLost.Next()
 		for _, id := range s.peersOfDeadStreams() {
@@ -202,7 +211,7 @@ func (s *streamLayer) releaseDeadStreams(t *raft.NetworkTransport) {
 }
 
 // peersOfDeadStreams lists a peer once for each outgoing stream whose connection is closed.
-func (s *streamLayer) peersOfDeadStreams() (ids []peer.ID) {
+func (s *StreamLayer) peersOfDeadStreams() (ids []peer.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.open {
@@ -213,11 +222,23 @@ func (s *streamLayer) peersOfDeadStreams() (ids []peer.ID) {
 	return ids
 }
 
-// disconnect resets every stream, refuses new ones and waits until raft has closed the incoming
+// StreamsTo counts the streams to a peer that raft has opened and not yet released.
+func (s *StreamLayer) StreamsTo(id peer.ID) (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.open {
+		if !c.incoming && c.Conn().RemotePeer() == id {
+			n++
+		}
+	}
+	return n
+}
+
+// Disconnect resets every stream, refuses new ones and waits until raft has closed the incoming
 // ones. Closing its stream is a handler's last act, so afterwards no remote call can reach raft or
 // its stores. It may be called twice.
-func (s *streamLayer) disconnect(ctx context.Context) error {
-	s.host.RemoveStreamHandler(raftProtocol)
+func (s *StreamLayer) Disconnect(ctx context.Context) error {
+	s.host.RemoveStreamHandler(Protocol)
 	s.host.Network().StopNotify(s.notifiee)
 	s.mu.Lock()
 	s.disconnected = true
@@ -228,7 +249,7 @@ func (s *streamLayer) disconnect(ctx context.Context) error {
 	for c := range open {
 		_ = c.Reset()
 	}
-	if err := waitContext(ctx, s.handlers.Wait); err != nil {
+	if err := syncs.Wait(ctx, s.handlers.Wait); err != nil {
 		return fmt.Errorf("wait for raft's stream handlers: %w", err)
 	}
 	return nil
@@ -237,7 +258,7 @@ func (s *streamLayer) disconnect(ctx context.Context) error {
 // conn is a stream as a net.Conn.
 type conn struct {
 	network.Stream
-	layer    *streamLayer
+	layer    *StreamLayer
 	incoming bool
 	once     sync.Once
 }
@@ -279,18 +300,3 @@ type peerAddr peer.ID
 func (peerAddr) Network() string { return "libp2p" }
 
 func (a peerAddr) String() string { return peer.ID(a).String() }
-
-// waitContext calls wait, and returns when wait returns or ctx ends.
-func waitContext(ctx context.Context, wait func()) error {
-	done := make(chan struct{})
-	go func() {
-		wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"slices"
@@ -57,4 +57,14 @@ func (a *leaderAcks) majority(servers []raft.Server, term, since uint64,
 		}
 	}
 	return agreed > voters/2
+}
+
+// NextSeq returns a number above those of all appends so far, for MajorityAcknowledged.
+func (g *Guard) NextSeq() uint64 { return g.acks.nextSeq() }
+
+// MajorityAcknowledged reports whether a majority of the voters have acknowledged an append of the
+// given term that was sent after NextSeq returned since. The voters in inTerm count without one.
+func (g *Guard) MajorityAcknowledged(servers []raft.Server, term, since uint64,
+	inTerm ...raft.ServerID) bool {
+	return g.acks.majority(servers, term, since, inTerm...)
 }

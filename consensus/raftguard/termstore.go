@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ const (
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// termStore is raft's stable store with two more guarantees.
+// TermStore is raft's stable store with two more guarantees.
 //
 // This peer's term never decreases. If it went back from term 4 to 3, the peer could vote a second
 // time in both terms. Upstream: raft's processHeartbeat runs appendEntries in parallel with the
@@ -25,27 +25,28 @@ const (
 //
 // A vote is never half stored. Upstream: raft's persistVote stores the term and then the candidate.
 // If the peer dies in between, the previous candidate gets a vote that requestVote mistakes for a
-// repeat, without checking the candidate's log. termStore stores the candidate first, so a crash
+// repeat, without checking the candidate's log. TermStore stores the candidate first, so a crash
 // leaves an old term instead.
-type termStore struct {
+type TermStore struct {
 	raft.StableStore
 	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled
 	current  atomic.Uint64
 	vote     uint64 // the term of a vote, held back until Set has stored the vote's candidate
 }
 
-func newTermStore(s raft.StableStore) (*termStore, error) {
+// NewTermStore reads the current term from s. raft must then use s only through the result.
+func NewTermStore(s raft.StableStore) (*TermStore, error) {
 	current, err := s.GetUint64([]byte(keyCurrentTerm))
 	if err != nil {
 		return nil, fmt.Errorf("read raft's term: %w", err)
 	}
-	t := &termStore{StableStore: s, changing: make(chan struct{}, 1)}
+	t := &TermStore{StableStore: s, changing: make(chan struct{}, 1)}
 	t.current.Store(current)
 	return t, nil
 }
 
 // SetUint64 implements raft.StableStore. raft stores the term before it acts on it.
-func (t *termStore) SetUint64(key []byte, value uint64) error {
+func (t *TermStore) SetUint64(key []byte, value uint64) error {
 	switch string(key) {
 	case keyCurrentTerm:
 		return t.set(value)
@@ -57,14 +58,14 @@ func (t *termStore) SetUint64(key []byte, value uint64) error {
 }
 
 // Set implements raft.StableStore.
-func (t *termStore) Set(key, value []byte) error {
+func (t *TermStore) Set(key, value []byte) error {
 	if err := t.StableStore.Set(key, value); err != nil || string(key) != keyVoteCandidate {
 		return err
 	}
 	return t.StableStore.SetUint64([]byte(keyVoteTerm), t.vote)
 }
 
-func (t *termStore) set(value uint64) error {
+func (t *TermStore) set(value uint64) error {
 	switch current := t.current.Load(); {
 	case value == current:
 		// Do not take the lock t.changing: raft stores the unchanged term while it handles a heartbeat,
@@ -84,7 +85,7 @@ func (t *termStore) set(value uint64) error {
 
 // whileCurrent calls handle and returns true if term is the current term. The term cannot change
 // until handle returns.
-func (t *termStore) whileCurrent(term uint64, handle func()) bool {
+func (t *TermStore) whileCurrent(term uint64, handle func()) bool {
 	t.changing <- struct{}{}
 	defer func() { <-t.changing }()
 	if term != t.current.Load() {

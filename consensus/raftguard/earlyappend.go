@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"slices"
@@ -23,7 +23,7 @@ type sentAppend struct {
 }
 
 // send makes the append.
-func (g *raftGuard) send(id raft.ServerID, target raft.ServerAddress, a *sentAppend) {
+func (g *Guard) send(id raft.ServerID, target raft.ServerAddress, a *sentAppend) {
 	a.seq = g.acks.nextSeq()
 	a.err = appendInParts(&a.req, &a.resp,
 		func(part *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -31,10 +31,10 @@ func (g *raftGuard) send(id raft.ServerID, target raft.ServerAddress, a *sentApp
 		})
 }
 
-// sendEarly starts an early append to each follower that has acknowledged all earlier entries.
+// SendEarly starts an early append to each follower that has acknowledged all earlier entries.
 // raft's main loop calls it before it stores entries, also on a follower, where it does nothing.
-func (g *raftGuard) sendEarly(entries []*raft.Log) {
-	if len(entries) == 0 || len(entries) > maxAppendEntries || entries[0].Type != raft.LogCommand {
+func (g *Guard) SendEarly(entries []*raft.Log) {
+	if len(entries) == 0 || len(entries) > MaxAppendEntries || entries[0].Type != raft.LogCommand {
 		return
 	}
 	first, n := entries[0], &g.tracker
@@ -47,7 +47,7 @@ func (g *raftGuard) sendEarly(entries []*raft.Log) {
 			continue
 		}
 		// A removed member may have acknowledged its own removal, and must get no later entry.
-		if !slices.ContainsFunc(serversOf(g.raft), func(s raft.Server) bool { return s.ID == id }) {
+		if !slices.ContainsFunc(Servers(g.raft), func(s raft.Server) bool { return s.ID == id }) {
 			continue
 		}
 		a := &sentAppend{req: f.commitNotice, done: make(chan struct{})}
@@ -62,7 +62,7 @@ func (g *raftGuard) sendEarly(entries []*raft.Log) {
 }
 
 // sendOnce makes one of raft's appends, unless an early append has carried the same entries.
-func (g *raftGuard) sendOnce(id raft.ServerID, target raft.ServerAddress,
+func (g *Guard) sendOnce(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest) *sentAppend {
 	if early := g.tracker.takeEarly(id, req); early != nil {
 		<-early.done

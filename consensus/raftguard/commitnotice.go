@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"sync"
@@ -20,15 +20,13 @@ import (
 // followerTracker tracks the state of each follower, as seen from the leader's appends.
 type followerTracker struct {
 	heartbeat time.Duration // Options.Heartbeat
-	// proposing counts the proposals in progress. While there are any, no commit notices are sent,
-	// because the appends for those proposals carry the commit index.
-	proposing atomic.Int64
+	proposing atomic.Int64  // the proposals in progress, see BeginProposal
 
 	mu         sync.Mutex
 	followers  map[raft.ServerID]*follower
 	early      map[raft.ServerID]*sentAppend  // the early appends that raft has yet to make
 	snapshots  map[raft.ServerID]sentSnapshot // the latest snapshot for each member
-	releasedAt time.Time                      // the last call of releaseHeartbeats
+	releasedAt time.Time                      // the last call of ReleaseHeartbeats
 	released   syncs.Broadcast                // releases the heartbeats that are held back
 }
 
@@ -83,8 +81,9 @@ func (t *followerTracker) recordAck(id raft.ServerID, target raft.ServerAddress,
 		confirmed: req.LeaderCommitIndex, confirmedAt: now}
 }
 
-// lastAcknowledged returns the last entry that a member has acknowledged in a term, or 0.
-func (t *followerTracker) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
+// LastAcknowledged returns the last entry that a member has acknowledged in a term, or 0.
+func (g *Guard) LastAcknowledged(id raft.ServerID, term uint64) uint64 {
+	t := &g.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f := t.followers[id]; f != nil && f.commitNotice.Term == term {
@@ -93,10 +92,19 @@ func (t *followerTracker) lastAcknowledged(id raft.ServerID, term uint64) uint64
 	return 0
 }
 
-// announceCommit sends a commit notice to each follower that has not yet learned that its entries
-// are committed. It does not wait for the responses. It cannot race with Close, because its callers
-// are raft's goroutines or have entered lifetime.gate, and Close waits for both.
-func (g *raftGuard) announceCommit() {
+// BeginProposal holds commit notices back until EndProposal, because the appends for the proposal
+// carry the commit index.
+func (g *Guard) BeginProposal() { g.tracker.proposing.Add(1) }
+
+// EndProposal ends a BeginProposal, and calls AnnounceCommit.
+func (g *Guard) EndProposal() {
+	g.tracker.proposing.Add(-1)
+	g.AnnounceCommit()
+}
+
+// AnnounceCommit sends a commit notice to each follower that has not yet learned that its entries
+// are committed. It does not wait for the responses. It must not run during or after Close.
+func (g *Guard) AnnounceCommit() {
 	n := &g.tracker
 	if n.proposing.Load() > 0 {
 		return

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 
 // snapshot returns the last entry of this peer's stored snapshot; it is zero if there is none. That
 // entry is committed, but the state may not have reached it.
-func (g *raftGuard) snapshot() position {
+func (g *Guard) snapshot() position {
 	list, err := g.snapshots.List()
 	if err != nil || len(list) == 0 {
 		return position{} // a failed listing counts as no snapshot
@@ -23,7 +23,7 @@ func (g *raftGuard) snapshot() position {
 
 // installed returns the last entry that the stored snapshot covers and raft has applied. Later
 // entries of the log may be those of a deposed leader.
-func (g *raftGuard) installed(stored position) uint64 {
+func (g *Guard) installed(stored position) uint64 {
 	return min(stored.index, g.raft.AppliedIndex())
 }
 
@@ -31,7 +31,7 @@ func (g *raftGuard) installed(stored position) uint64 {
 //
 // Raft's last index goes back if takeSnapshot notes its snapshot after a newer one was installed.
 // Raft then refuses all appends until it has installed a snapshot again.
-func (g *raftGuard) covers(index, term uint64) bool {
+func (g *Guard) covers(index, term uint64) bool {
 	var e raft.Log
 	if g.log.GetLog(index, &e) == nil && e.Term == term {
 		return true
@@ -41,7 +41,7 @@ func (g *raftGuard) covers(index, term uint64) bool {
 
 // relaySnapshot passes a snapshot to raft and relays the response. It waits for that response,
 // because the checks of the next call depend on the outcome.
-func (g *raftGuard) relaySnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
+func (g *Guard) relaySnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
 	list, err := g.snapshots.List()
 	if err == nil && len(list) > 0 && list[0].Index > req.LastLogIndex {
 		rpc.Respond(g.installStored(list[0].ID, *req, rpc.Reader))
@@ -52,7 +52,7 @@ func (g *raftGuard) relaySnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest
 
 // installStored makes raft install the stored snapshot in place of an older one from the leader,
 // which the store would refuse. That happens if the leader changes after a failed restore.
-func (g *raftGuard) installStored(id string, req raft.InstallSnapshotRequest,
+func (g *Guard) installStored(id string, req raft.InstallSnapshotRequest,
 	older io.Reader) (any, error) {
 	if _, err := io.Copy(io.Discard, older); err != nil {
 		return nil, fmt.Errorf("skip snapshot of entry %d: %w", req.LastLogIndex, err)
@@ -71,7 +71,7 @@ func (g *raftGuard) installStored(id string, req raft.InstallSnapshotRequest,
 
 // dropOldLog drops a log that ends before the installed snapshot, because the next entry would
 // leave a gap. Raft only logs its own failure to do that, as on a full disk.
-func (g *raftGuard) dropOldLog() error {
+func (g *Guard) dropOldLog() error {
 	last, err := g.log.LastIndex()
 	if err != nil || last == 0 || last >= g.raft.LastIndex() {
 		return err
@@ -81,5 +81,8 @@ func (g *raftGuard) dropOldLog() error {
 	if last, err = g.log.LastIndex(); err != nil || last >= installed {
 		return err
 	}
-	return wrapError("drop the log before the snapshot", g.entries.DeleteRange(1, last))
+	if err := g.entries.DeleteRange(1, last); err != nil {
+		return fmt.Errorf("drop the log before the snapshot: %w", err)
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"errors"
@@ -23,10 +23,10 @@ import (
 // had existed.
 
 const (
-	// termStep is the granularity, in milliseconds, of the terms that peers derive from the clock.
+	// TermStep is the granularity, in milliseconds, of the terms that peers derive from the clock.
 	// Peers that derive a term at about the same time usually get the same one, so an election needs
 	// at most one extra campaign.
-	termStep = 1000
+	TermStep = 1000
 	// termEra is the number of terms in one era. A term that is derived from the clock is era*termEra
 	// plus a timestamp in milliseconds, and termEra exceeds any such timestamp.
 	termEra = 10_000_000_000_000
@@ -45,7 +45,7 @@ var (
 // than termSkew ahead of the clock, termOf therefore returns the next multiple of termEra plus the
 // current time.
 func termOf(now time.Time, known uint64) uint64 {
-	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra
+	term := uint64(max(0, now.UnixMilli())/TermStep+1) * TermStep % termEra
 	term += known - known%termEra
 	if known > term+termSkew {
 		term += termEra
@@ -53,9 +53,12 @@ func termOf(now time.Time, known uint64) uint64 {
 	return term
 }
 
+// TermFloor returns the lowest term in which this peer votes.
+func (g *Guard) TermFloor() uint64 { return g.termFloor }
+
 // belowFloor reports whether a vote request is for a term in which this peer may have voted before
 // its start. Requests that follow a leadership transfer are exempt.
-func (g *raftGuard) belowFloor(req *raft.RequestVoteRequest) bool {
+func (g *Guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.termFloor && !req.LeadershipTransfer
 }
 
@@ -63,20 +66,23 @@ func (g *raftGuard) belowFloor(req *raft.RequestVoteRequest) bool {
 // raft's handleStaleTerm makes the leader step down, but not adopt that term. raft expects the
 // member's next campaign to spread the term, but voters ignore campaigns of a member without a
 // vote. Such a member would depose every leader.
-func (g *raftGuard) noteTerm(term uint64) {
+func (g *Guard) noteTerm(term uint64) {
 	for known := g.deposedBy.Load(); term > known; known = g.deposedBy.Load() {
 		g.deposedBy.CompareAndSwap(known, term)
 	}
 }
 
+// RaiseTerm raises the term of a peer that knows no leader to at least its floor.
+func (g *Guard) RaiseTerm() { g.Exclusively(g.raiseTerm) }
+
 // raiseTerm raises this peer's term to at least its floor, and to the highest term that a follower
 // has reported in a refusal (deposedBy). It passes raft a vote request with no candidate and an
 // empty log, so raft adopts the request's term and refuses the vote. raft ignores the request if it
 // knows a leader.
-func (g *raftGuard) raiseTerm() {
+func (g *Guard) raiseTerm() {
 	now, term := g.raft.CurrentTerm(), g.deposedBy.Load()
 	if now < g.termFloor {
-		// The term from the clock can be below g.floor, if the clock was set back after this peer
+		// The term from the clock can be below g.termFloor, if the clock was set back after this peer
 		// started.
 		term = max(term, g.termFloor, termOf(time.Now(), g.termFloor))
 	}
@@ -92,7 +98,7 @@ func (g *raftGuard) raiseTerm() {
 // RequestVote implements raft.Transport. It sends no request for a term below this peer's floor or
 // below one that a follower has reported (deposedBy). Instead it signals the guard's goroutine to
 // raise the term. Raising the term here could block, and keep raft from shutting down.
-func (g *raftGuard) RequestVote(id raft.ServerID, target raft.ServerAddress,
+func (g *Guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {
 		syncs.Notify(g.termTooLow)

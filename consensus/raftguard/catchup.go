@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"io"
@@ -6,9 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+const (
+	// MaxAppendEntries is the number of entries that one append may carry.
+	MaxAppendEntries = 512
+	// MaxAppendBytes is the size above which an append of several entries is sent in parts.
+	MaxAppendBytes = 1 << 20
+)
+
 // InstallSnapshot implements raft.Transport. It records the snapshot, so that the compactor retains
 // the entries that the member needs next.
-func (g *raftGuard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
+func (g *Guard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	g.tracker.recordSnapshot(id, sentSnapshot{index: req.LastLogIndex, leaderTerm: req.Term})
 	return g.NetworkTransport.InstallSnapshot(id, target, req, resp, data)
@@ -23,10 +30,11 @@ func (t *followerTracker) recordSnapshot(id raft.ServerID, s sentSnapshot) {
 	t.snapshots[id] = s
 }
 
-// reached returns the last entry that a member has acknowledged in a term, or is getting with a
+// Reached returns the last entry that a member has acknowledged in a term, or is getting with a
 // snapshot. It returns 0 if there is none.
-func (t *followerTracker) reached(id raft.ServerID, term uint64) uint64 {
-	acknowledged := t.lastAcknowledged(id, term)
+func (g *Guard) Reached(id raft.ServerID, term uint64) uint64 {
+	acknowledged := g.LastAcknowledged(id, term)
+	t := &g.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if s := t.snapshots[id]; s.leaderTerm == term {
@@ -35,7 +43,7 @@ func (t *followerTracker) reached(id raft.ServerID, term uint64) uint64 {
 	return acknowledged
 }
 
-// appendInParts sends a large append as several that have at most batchBytes, or one entry. It
+// appendInParts sends a large append as several that have at most MaxAppendBytes, or one entry. It
 // stops at the first part that fails, and returns that part's response.
 //
 // Upstream: raft limits an append only by its number of entries. A member that catches up on large
@@ -63,7 +71,7 @@ func appendInParts(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesRespo
 func entriesOfPart(entries []*raft.Log) int {
 	bytes := 0
 	for i, e := range entries {
-		if bytes += len(e.Data); bytes > batchBytes && i > 0 {
+		if bytes += len(e.Data); bytes > MaxAppendBytes && i > 0 {
 			return i
 		}
 	}

@@ -1,4 +1,4 @@
-package consensus
+package raftguard
 
 import (
 	"time"
@@ -16,9 +16,9 @@ import (
 // they notice a lost leader no later.
 
 const (
-	// ticksPerHeartbeat is the number of ticks per Heartbeat. A tick is as long as raft's own longest
+	// TicksPerHeartbeat is the number of ticks per Heartbeat. A tick is as long as raft's own longest
 	// pause between heartbeats. With a longer one, a shorter stall would make the leader step down.
-	ticksPerHeartbeat = 5
+	TicksPerHeartbeat = 5
 	// repeatBeats is after how many Heartbeats an empty append is sent although it has no news.
 	repeatBeats = 5
 )
@@ -39,7 +39,7 @@ func (t *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntrie
 }
 
 // untilTick returns how long a heartbeat of the given term can wait. It cannot wait if the member
-// is not known to follow, or if releaseHeartbeats was called within the last Heartbeat.
+// is not known to follow, or if ReleaseHeartbeats was called within the last Heartbeat.
 func (t *followerTracker) untilTick(id raft.ServerID, term uint64) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,13 +48,14 @@ func (t *followerTracker) untilTick(id raft.ServerID, term uint64) time.Duration
 		time.Since(t.releasedAt) < t.heartbeat {
 		return 0
 	}
-	tick := t.heartbeat / ticksPerHeartbeat
+	tick := t.heartbeat / TicksPerHeartbeat
 	return tick - f.replied.Sub(f.replied.Truncate(tick)) - time.Since(f.replied)
 }
 
-// releaseHeartbeats releases the heartbeats that are held back, and holds none back for one
+// ReleaseHeartbeats releases the heartbeats that are held back, and holds none back for one
 // Heartbeat. Call it before waiting for responses to heartbeats.
-func (t *followerTracker) releaseHeartbeats() {
+func (g *Guard) ReleaseHeartbeats() {
+	t := &g.tracker
 	t.mu.Lock()
 	t.releasedAt = time.Now()
 	t.mu.Unlock()
@@ -73,6 +74,6 @@ func (t *followerTracker) isRedundant(id raft.ServerID, req *raft.AppendEntriesR
 	f := t.followers[id]
 	return f != nil && f.commitNotice.Term == req.Term &&
 		f.commitNotice.PrevLogEntry == req.PrevLogEntry &&
-		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < t.heartbeat/ticksPerHeartbeat &&
+		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < t.heartbeat/TicksPerHeartbeat &&
 		time.Since(f.confirmedAt) < repeatBeats*t.heartbeat
 }
