@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -19,7 +20,7 @@ import (
 const (
 	// AuditPrefix is the key prefix of audit log entries. The entry's time follows it.
 	AuditPrefix = space.Audit + "/"
-	// FrequentSuffix ends the key of each audit entry for a high-volume action, see Action.Frequent.
+	// FrequentSuffix ends the key of each audit entry for a high-volume action, see [authz.Action].
 	FrequentSuffix = "-frequent"
 
 	// maxAuditText is the maximum length in bytes of a client-supplied text in an audit entry.
@@ -45,14 +46,14 @@ func NoOp() pinset.Op { return pinset.SetValueOp(pinset.ByKey, nil) }
 // Commit adds that operation automatically. AuditOps is for callers that commit the changes of
 // several requests at once.
 func (c *Consensus) AuditOps(ctx context.Context) []pinset.Op {
-	a := ActionOf(ctx)
-	if a == nil || a.logged.Load() || a.What == "" && a.Detail() == "" {
+	a := authz.ActionOf(ctx)
+	if a == nil || a.Logged() || a.What == "" && a.Detail() == "" {
 		return nil
 	}
 	now := time.Now().UTC()
 	source := c.sourceOf(a)
 	data, err := json.Marshal(AuditRecord{Version: 1, At: now.Truncate(time.Millisecond),
-		Account: ActorOf(ctx), Credential: source.Credential, From: source.From,
+		Account: authz.ActorOf(ctx), Credential: source.Credential, From: source.From,
 		Via: source.Via.String(), What: shorten(a.What), Detail: shorten(a.Detail())})
 	if err != nil {
 		return []pinset.Op{pinset.FailedOp(fmt.Errorf("encode the audit entry: %w", err))}
@@ -64,7 +65,7 @@ func (c *Consensus) AuditOps(ctx context.Context) []pinset.Op {
 	return []pinset.Op{pinset.SetValueOp(key, data)}
 }
 
-func (c *Consensus) sourceOf(a *Action) Source {
+func (c *Consensus) sourceOf(a *authz.Action) authz.Source {
 	source := a.Source
 	source.Via = cmp.Or(source.Via, c.id)
 	return source
@@ -77,15 +78,15 @@ func shorten(text string) string {
 // auditTrail holds the audit operations that a commit adds before and after the caller's
 // operations.
 type auditTrail struct {
-	authorOps []pinset.Op // operations that name the author of the call's pin events
-	entryOps  []pinset.Op // operations that store the audit entry
-	action    *Action     // the action to mark as logged if the call succeeds; may be nil
+	authorOps []pinset.Op   // operations that name the author of the call's pin events
+	entryOps  []pinset.Op   // operations that store the audit entry
+	action    *authz.Action // the action to mark as logged if the call succeeds; may be nil
 }
 
 // trailOf returns the audit operations to add to a call.
 func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 	var t auditTrail
-	a := ActionOf(ctx)
+	a := authz.ActionOf(ctx)
 	if slices.ContainsFunc(ops, pinset.Op.ChangesPin) {
 		t.authorOps = c.attribution(ctx)
 		if a != nil && a.Frequent {
@@ -104,12 +105,12 @@ func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 // pinset.ByKey.
 func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
-	account := ActorOf(ctx)
-	a := ActionOf(ctx)
+	account := authz.ActorOf(ctx)
+	a := authz.ActionOf(ctx)
 	switch {
 	case a == nil && account == "":
 		return nil
-	case a == nil, account == ByCluster:
+	case a == nil, account == authz.ByCluster:
 		return []pinset.Op{by(account)}
 	case a.Frequent && a.Detail() != "":
 		return []pinset.Op{by(account), by(c.sourceOf(a).Encode()), by(shorten(a.Detail()))}
@@ -121,7 +122,7 @@ func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 // caller's operations.
 func (t auditTrail) finish(results []error) []error {
 	if t.action != nil && results[len(results)-1] == nil {
-		t.action.logged.Store(true)
+		t.action.MarkLogged()
 	}
 	return results[len(t.authorOps) : len(results)-len(t.entryOps)]
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/test/testkit"
@@ -54,7 +55,7 @@ func TestLongWaitsAreNotedWhenTheCallerLeaves(t *testing.T) {
 			},
 		} {
 			for after, want := range map[time.Duration]bool{time.Second: false, request.Patience: true} {
-				ctx, leave := context.WithCancel(request.WatchWaits(AsOperator(t.Context())))
+				ctx, leave := context.WithCancel(request.WatchWaits(authz.AsOperator(t.Context())))
 				time.AfterFunc(after, leave)
 				if err := wait(ctx); (request.Overdue(ctx) != "") != want {
 					t.Errorf("%s, left after %s: %v; want it overdue: %t", name, after, err, want)
@@ -67,7 +68,7 @@ func TestLongWaitsAreNotedWhenTheCallerLeaves(t *testing.T) {
 // A caller with a shorter timeout learns the cause too.
 func TestBarrierReportsMissingLeader(t *testing.T) {
 	m := openPeers(t, 1, func(*Options) {}).peers[0]
-	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	if err := m.Barrier(ctx); !errors.Is(err, ErrNoLeader) ||
 		!errors.Is(err, context.DeadlineExceeded) {
@@ -127,7 +128,7 @@ func TestNoWaitOutlastsTheLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 3, func(t *testing.T, w *world) {
 				w.elect(t, w.peers[0])
-				ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 2*time.Minute)
+				ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 2*time.Minute)
 				defer cancel()
 				follower := w.peers[1].up()
 				var clients sync.WaitGroup
@@ -153,7 +154,7 @@ func TestNoWaitOutlastsTheLeader(t *testing.T) {
 					t.Errorf("the fault: %v; the requests: %v", err, ctx.Err())
 				}
 				w.healNetwork()
-				if err := w.peers[0].up().AddPeer(AsOperator(t.Context()), w.peers[1].id); err != nil {
+				if err := w.peers[0].up().AddPeer(authz.AsOperator(t.Context()), w.peers[1].id); err != nil {
 					t.Error(err)
 				}
 			})

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/loops"
@@ -166,11 +167,11 @@ type CommitOptions struct {
 	// it, on any peer, but Local may not yet.
 	OnLeader bool
 	// Maintenance marks a change that the cluster makes on its own, such as assigning new holders. It
-	// is attributed to ByCluster. Unlike other commits, it does not settle the charges of pins of
-	// unknown size, so a quota can still remove such pins.
+	// is attributed to authz.ByCluster. Unlike other commits, it does not settle the charges of pins
+	// of unknown size, so a quota can still remove such pins.
 	Maintenance bool
 	// Payer is the account that the pins are charged to; nil means the context's owner.
-	Payer *Owner
+	Payer *authz.Owner
 	// Interim marks the new pins of an atomic commit as interim. They are refused with ErrOverPins
 	// only if all pins of the payer together would exceed MaxPins by more than ExtraPins.
 	Interim   bool
@@ -178,11 +179,11 @@ type CommitOptions struct {
 }
 
 // PayerFor returns the Payer, or the owner of ctx if there is none.
-func (o CommitOptions) PayerFor(ctx context.Context) Owner {
+func (o CommitOptions) PayerFor(ctx context.Context) authz.Owner {
 	if o.Payer != nil {
 		return *o.Payer
 	}
-	return OwnerOf(ctx)
+	return authz.OwnerOf(ctx)
 }
 
 // Commit is the result of Consensus.Commit.
@@ -210,9 +211,9 @@ func (c Commit) Err() error {
 // allow. A change of a leased value also waits for the members' leases, see package lease.
 //
 // Nothing was changed if the error is only ErrNoLeader, ErrNotMember, ErrOverloaded, ErrDiskFull,
-// ErrInvalid, ErrNoOwner, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of
-// them, means that the operations may or may not take effect. Each operation can fail too: see
-// Commit.Errs.
+// ErrInvalid, authz.ErrNoOwner, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with
+// one of them, means that the operations may or may not take effect. Each operation can fail too:
+// see Commit.Errs.
 func (c *Consensus) Commit(ctx context.Context, o CommitOptions, ops ...pinset.Op) (Commit, error) {
 	defer request.NoteWait(ctx, "a commit", time.Now())
 	r, err := c.submit(ctx, o, ops)
@@ -237,7 +238,7 @@ func (c *Consensus) Commit(ctx context.Context, o CommitOptions, ops ...pinset.O
 // submit queues the operations for the leader, on any peer, and counts the outcome.
 func (c *Consensus) submit(ctx context.Context, o CommitOptions,
 	ops []pinset.Op) (_ Commit, err error) {
-	if err := CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return Commit{}, err
 	}
 	ctx, span := request.Start(WithoutReadSnapshot(ctx), "commit")
@@ -273,7 +274,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, diskFullAdvice)
 	}
 	if o.Maintenance {
-		ctx = WithActor(ctx, ByCluster)
+		ctx = authz.WithActor(ctx, authz.ByCluster)
 	} else if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -85,9 +86,9 @@ func BenchmarkRead(b *testing.B) {
 			return err
 		},
 		"linearizable": func() error {
-			st, err := follower.Pins(AsOperator(b.Context()))
+			st, err := follower.Pins(authz.AsOperator(b.Context()))
 			if err == nil {
-				_, err = st.Get(AsOperator(b.Context()), pin.Cid)
+				_, err = st.Get(authz.AsOperator(b.Context()), pin.Cid)
 			}
 			return err
 		},

@@ -7,6 +7,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -82,25 +83,26 @@ func (q *Quotas) charge(ctx context.Context, o CommitOptions,
 }
 
 // limitsFor returns the payer with the quota limits that apply to an atomic call.
-func (q *Quotas) limitsFor(ctx context.Context, c *chargedCall, payer Owner) (Owner, error) {
+func (q *Quotas) limitsFor(ctx context.Context, c *chargedCall,
+	payer authz.Owner) (authz.Owner, error) {
 	all, err := q.machine.Account(payer.Name)
 	if err != nil {
 		return payer, err
 	}
 	if c.options.Interim {
-		payer = payer.withMorePins(c.options.ExtraPins)
+		payer = withMorePins(payer, c.options.ExtraPins)
 	} else if c.dependsOnInterim(payer, all) {
 		return q.limitsWithInterim(ctx, c, payer)
 	}
 	if c.frees {
-		payer = payer.atLeast(all)
+		payer = raisedToUsage(payer, all)
 	}
 	return payer, nil
 }
 
-// atLeast returns the owner with each exceeded limit raised to the current usage. An account over
-// its quota can then replace its pins, as long as its usage does not grow.
-func (o Owner) atLeast(usage pinset.Account) Owner {
+// raisedToUsage returns the owner with each exceeded limit raised to the current usage. An account
+// over its quota can then replace its pins, as long as its usage does not grow.
+func raisedToUsage(o authz.Owner, usage pinset.Account) authz.Owner {
 	if o.MaxPins > 0 {
 		o.MaxPins = max(o.MaxPins, usage.Pins)
 	}
@@ -129,7 +131,7 @@ func (q *Quotas) markUnsettled(c *chargedCall, i int, change pinChange) error {
 
 // chargePin attaches the payer's charge to the pin operation at index i of a call.
 func (q *Quotas) chargePin(ctx context.Context, c *chargedCall, i int, change pinChange,
-	payer Owner) {
+	payer authz.Owner) {
 	op := c.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
 	size, known := op.KnownSize()
@@ -207,7 +209,7 @@ func (c pinChange) becomesDirect() bool {
 func (c pinChange) depth(claims []pinset.Claim) (depth int) {
 	for _, claim := range claims {
 		switch {
-		case AccountOf(claim) != c.account:
+		case authz.AccountOf(claim) != c.account:
 		case claim.Pin.Mode == clusterapi.PinModeRecursive:
 			return 2
 		default:

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -208,7 +209,7 @@ func (tc *testCluster) leader() (leader *member, followers []*member) {
 // check compares the states of all running peers byte for byte.
 func (tc *testCluster) check() {
 	tc.t.Helper()
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 30*time.Second)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), 30*time.Second)
 	defer cancel()
 	up := tc.up()
 	var last uint64
@@ -236,7 +237,7 @@ func (tc *testCluster) check() {
 
 // limit returns a context that times out when a test hangs.
 func limit(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 40*time.Second)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), 40*time.Second)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/raftguard"
@@ -106,7 +107,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	}
 	c.lease = lease.New(leaseCluster{c}, time.Now)
 	c.life.ctx, c.life.cancel = context.WithCancel(
-		AsOperator(loops.WithSet(context.Background(), o.Loops)))
+		authz.AsOperator(loops.WithSet(context.Background(), o.Loops)))
 	c.stores, err = openStores(o, on, c.life.closing, c.disk.hasSpace)
 	if err != nil {
 		c.life.cancel()

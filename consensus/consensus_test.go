@@ -13,6 +13,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -51,12 +52,12 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := st.Get(AsOperator(t.Context()), p.Cid); err != nil {
+		if _, err := st.Get(authz.AsOperator(t.Context()), p.Cid); err != nil {
 			t.Fatalf("pin %d: %v", i, err)
 		}
 		mustCommit(t, tc.peers[(i+2)%3], pinset.UnpinOp(p.Cid))
 		testkit.Must(t, tc.peers[i%3].Barrier(limit(t)))
-		if _, err := st.Get(AsOperator(t.Context()), p.Cid); err != nil && !errors.Is(err,
+		if _, err := st.Get(authz.AsOperator(t.Context()), p.Cid); err != nil && !errors.Is(err,
 			state.ErrNotFound) {
 			t.Fatal(err)
 		}
@@ -305,7 +306,7 @@ func TestNext(t *testing.T) {
 	m.stop()
 	m.start()
 	tc.awaitReady()
-	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	if ch, err := m.Next(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("after a restart: got %+v, %v", ch, err)

@@ -10,6 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -81,9 +82,9 @@ func TestReallyFullDisk(t *testing.T) {
 		if full, other := first.Status(), tc.peers[1].Status(); full.LastIndex >= other.LastIndex {
 			t.Fatalf("round %d: the full disk has taken all entries: %+v", round, full)
 		}
-		if pins, err := first.Pins(WithStale(AsOperator(t.Context()))); err != nil {
+		if pins, err := first.Pins(WithStale(authz.AsOperator(t.Context()))); err != nil {
 			t.Error(err)
-		} else if _, err := pins.Len(AsOperator(t.Context())); err != nil {
+		} else if _, err := pins.Len(authz.AsOperator(t.Context())); err != nil {
 			t.Error(err)
 		}
 		testkit.Must(t, os.Remove(ballast))

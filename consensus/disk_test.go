@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -67,7 +68,7 @@ func TestFullDisk(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n, err := pins.Len(AsOperator(t.Context())); n != 4 || err != nil {
+			if n, err := pins.Len(authz.AsOperator(t.Context())); n != 4 || err != nil {
 				t.Errorf("%d pins, %v, want 4", n, err)
 			}
 		}

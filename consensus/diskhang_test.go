@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -23,7 +24,7 @@ func TestHangingDisk(t *testing.T) {
 				stuck.disk.Hang()
 				for _, p := range w.others(stuck) {
 					began := time.Now()
-					ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 10*time.Second)
+					ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 10*time.Second)
 					_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(0)))
 					if err = errors.Join(err, p.up().Barrier(ctx)); err != nil {
 						t.Errorf("a healthy peer after %s: %v", time.Since(began), err)

@@ -27,8 +27,6 @@
 //   - A spare is a member that has caught up, and has no vote because there are enough voters.
 //   - The autopilot (hashicorp/raft-autopilot) promotes and removes members for the leader. An
 //     heir is a new member that takes the place of an old one.
-//   - The owner of a context is the account that a request acts for. An action is the request's
-//     entry in the audit log.
 //   - A charge counts a pin toward an account's quota. Settling it records the pin's size. A
 //     provisional charge is marked for correction, because the true size was unknown.
 //   - An interim pin holds unfinished work, and counts only with its bytes.
@@ -39,5 +37,6 @@
 //
 // Start with consensus.go (Open, Close and their parts), then read.go for reads and batch.go for
 // the path of a write. Package pinset is the state machine, package raftstore raft's storage.
+// Package authz has the owner of a context, for whom each commit acts.
 // consensus/DESIGN.md has the invariants and the state after a crash at each point.
 package consensus

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -47,7 +48,7 @@ func TestEntryThatOnlyTheFollowersHave(t *testing.T) {
 		w.elect(t, leader)
 		leader.disk.SetFull(true)
 		defer leader.disk.SetFull(false)
-		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 15*time.Second)
+		ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 15*time.Second)
 		defer cancel()
 		// A second application of this operation would fail with a conflict.
 		done, err := w.others(leader)[0].up().Commit(ctx, CommitOptions{},

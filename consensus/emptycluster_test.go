@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -57,7 +58,7 @@ func TestVacant(t *testing.T) {
 					t.Errorf("%s: %v", when, err)
 				}
 			}
-			check("open", peer.CheckEmpty(AsOperator(t.Context())))
+			check("open", peer.CheckEmpty(authz.AsOperator(t.Context())))
 			for _, m := range tc.peers {
 				m.stop()
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"go.uber.org/goleak"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -122,7 +123,7 @@ func TestLostMajority(t *testing.T) {
 	for _, m := range followers {
 		m.stop()
 	}
-	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), time.Second)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), time.Second)
 	defer cancel()
 	_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(1)))
 	withdrawn := []int{2}
@@ -134,7 +135,7 @@ func TestLostMajority(t *testing.T) {
 		t.Errorf("got error %v", err)
 	}
 	eventually(t, func() bool { return leader.Status().Leader == "" })
-	ctx, cancel = context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
+	ctx, cancel = context.WithTimeout(authz.AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	if _, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(2))); !errors.Is(err,
 		context.DeadlineExceeded) ||
@@ -163,7 +164,7 @@ func TestOutside(t *testing.T) {
 		o.CommitTimeout, o.NotMemberReason = time.Hour, func() error { return reason }
 	})
 	m := tc.peers[0]
-	ctx := AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	_, commitErr := m.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(1)))
 	_, peersErr := m.RaftConfig.Peers(t.Context())
 	for what, err := range map[string]error{
@@ -185,7 +186,7 @@ func TestWithoutLeader(t *testing.T) {
 	if m.HasState() {
 		t.Error("a fresh peer claims to have state")
 	}
-	if _, err := m.Commit(AsOperator(t.Context()), CommitOptions{},
+	if _, err := m.Commit(authz.AsOperator(t.Context()), CommitOptions{},
 		pinset.PinOp(pintest.Plain(1))); !errors.Is(err,
 		ErrNoLeader) {
 		t.Errorf("commit: %v", err)
@@ -193,7 +194,7 @@ func TestWithoutLeader(t *testing.T) {
 	if err := m.Barrier(t.Context()); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("barrier: %v", err)
 	}
-	if err := m.AddPeer(AsOperator(t.Context()), pintest.Peer(1)); !errors.Is(err, ErrNoLeader) {
+	if err := m.AddPeer(authz.AsOperator(t.Context()), pintest.Peer(1)); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("add peer: %v", err)
 	}
 	if ids, err := m.RaftConfig.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
@@ -225,12 +226,12 @@ func TestOverload(t *testing.T) {
 			return m.proposer.queue.ops == ops
 		}
 	}
-	ctx, cancel := context.WithCancel(AsOperator(t.Context()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 	go commit(ctx, 0)
 	eventually(t, queued(2))
 	go commit(limit(t), 10)
 	eventually(t, queued(4))
-	if _, err := m.Commit(AsOperator(t.Context()), CommitOptions{},
+	if _, err := m.Commit(authz.AsOperator(t.Context()), CommitOptions{},
 		pinset.PinOp(pintest.Plain(20))); !errors.Is(err,
 		ErrOverloaded) {
 		t.Errorf("full queue: %v", err)
@@ -356,7 +357,7 @@ func TestClose(t *testing.T) {
 	next := make(chan error, 1)
 	go func() {
 		for {
-			if _, err := c.Next(AsOperator(context.Background())); err != nil {
+			if _, err := c.Next(authz.AsOperator(context.Background())); err != nil {
 				next <- err
 				return
 			}
@@ -378,11 +379,12 @@ func TestClose(t *testing.T) {
 // checkClosed calls methods that must fail after Close.
 func checkClosed(t *testing.T, c *Consensus) {
 	t.Helper()
-	_, commitErr := c.Commit(AsOperator(t.Context()), CommitOptions{}, pinset.PinOp(pintest.Plain(2)))
+	_, commitErr := c.Commit(authz.AsOperator(t.Context()), CommitOptions{},
+		pinset.PinOp(pintest.Plain(2)))
 	_, getErr := c.Local().Get(t.Context(), pintest.Cid(1))
 	for what, err := range map[string]error{
 		"commit": commitErr, "get": getErr, "barrier": c.Barrier(t.Context()),
-		"add peer":     c.AddPeer(AsOperator(t.Context()), pintest.Peer(1)),
+		"add peer":     c.AddPeer(authz.AsOperator(t.Context()), pintest.Peer(1)),
 		"bootstrap":    c.Bootstrap([]peer.ID{pintest.Peer(1)}),
 		"wait applied": c.WaitApplied(t.Context(), 1<<40),
 	} {

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
@@ -171,7 +172,7 @@ func TestRetriedRemovalWarnsOnceForEachVoter(t *testing.T) {
 		w.commitSome(t, old, 1)
 		w.elect(t, old)
 		w.failHandovers(t, old, func(ctx context.Context, l *life) {
-			_ = l.RmPeer(AsOperator(ctx), l.id) // no voter can take over
+			_ = l.RmPeer(authz.AsOperator(ctx), l.id) // no voter can take over
 		})
 		w.thawAll(t, old)
 		text, err := os.ReadFile(log.Name())

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -92,7 +93,7 @@ func (q *Quotas) interimRevision(ctx context.Context, account string) (uint64, e
 }
 
 // withMorePins returns the owner with MaxPins raised by more. An unlimited MaxPins stays unlimited.
-func (o Owner) withMorePins(more uint64) Owner {
+func withMorePins(o authz.Owner, more uint64) authz.Owner {
 	if o.MaxPins > 0 {
 		o.MaxPins += min(more, math.MaxUint64-o.MaxPins)
 	}
@@ -102,7 +103,7 @@ func (o Owner) withMorePins(more uint64) Owner {
 // dependsOnInterim reports whether interim pins can affect a call: the account would exceed MaxPins
 // if they counted, or the call changes a pin that may be interim. Most calls thus skip the search
 // for interim pins.
-func (c *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
+func (c *chargedCall) dependsOnInterim(payer authz.Owner, all pinset.Account) bool {
 	if payer.MaxPins == 0 {
 		return false
 	}
@@ -116,7 +117,7 @@ func (c *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
 
 // mayFitNow reports whether a call refused with ErrOverPins might succeed if it is charged again
 // with the latest usage.
-func (c *chargedCall) mayFitNow(payer Owner, usage accountUsage) bool {
+func (c *chargedCall) mayFitNow(payer authz.Owner, usage accountUsage) bool {
 	// The call has no charged pin, so charging it again would change nothing.
 	if len(c.changes) == 0 {
 		return false
@@ -128,7 +129,7 @@ func (c *chargedCall) mayFitNow(payer Owner, usage accountUsage) bool {
 // limitsWithInterim returns the payer with MaxPins raised by the number of its interim pins. It
 // marks the changes that turn an interim pin into an ordinary one.
 func (q *Quotas) limitsWithInterim(ctx context.Context, c *chargedCall,
-	payer Owner) (Owner, error) {
+	payer authz.Owner) (authz.Owner, error) {
 	usage, err := q.usageOf(ctx, payer.Name, c.ops)
 	if err != nil {
 		return payer, err
@@ -143,10 +144,10 @@ func (q *Quotas) limitsWithInterim(ctx context.Context, c *chargedCall,
 	}
 	c.interimPins = len(interim.Before)
 	if c.frees {
-		payer = payer.atLeast(usage.Account)
+		payer = raisedToUsage(payer, usage.Account)
 	}
 	if len(interim.Before)+len(interim.After) > 0 {
 		c.addBefore(last, EndInterimOp(payer.Name).IfRevision(usage.revision))
 	}
-	return payer.withMorePins(uint64(len(interim.After))), nil
+	return withMorePins(payer, uint64(len(interim.After))), nil
 }

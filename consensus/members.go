@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // memberChange is a request to the leader to add or remove a member. Its JSON is a protocol between
@@ -40,7 +42,7 @@ func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 // changeMember sends a membership change to the current leader and retries until ctx ends. Adding
 // and removing a member are both idempotent.
 func (c *Consensus) changeMember(ctx context.Context, change memberChange) error {
-	if err := CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return err
 	}
 	if err := c.leaders.checkInCluster(); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -28,7 +29,7 @@ type Quotas struct {
 // QuotaError reports a pin that exceeds its account's quota. It matches ErrOverPins or
 // ErrOverBytes.
 type QuotaError struct {
-	Account Owner
+	Account authz.Owner
 	Usage   pinset.Account
 	Bytes   uint64 // size of the pin, or a lower bound; 0: unknown
 	name    string // the account's display name
@@ -61,7 +62,7 @@ func (e *QuotaError) HTTPStatus() int { return http.StatusInsufficientStorage }
 func (e *QuotaError) ErrorCode() httperr.Code { return httperr.OverQuota }
 
 // OverBytes returns the error for content of the given size that exceeds the account's quota.
-func (q *Quotas) OverBytes(account Owner, bytes uint64) *QuotaError {
+func (q *Quotas) OverBytes(account authz.Owner, bytes uint64) *QuotaError {
 	// The usage appears only in the error's message, which shows 0 if the read fails.
 	usage, _ := q.machine.Account(account.Name)
 	return &QuotaError{Account: account, Usage: usage, Bytes: bytes, err: ErrOverBytes,
@@ -71,7 +72,7 @@ func (q *Quotas) OverBytes(account Owner, bytes uint64) *QuotaError {
 // CheckSize returns a QuotaError if no commit could ever charge content of this size to the
 // account. That is so if the size exceeds both MaxBytes and the account's current usage. The usage
 // matters because an account over its quota may still replace its content.
-func (q *Quotas) CheckSize(account Owner, bytes uint64) error {
+func (q *Quotas) CheckSize(account authz.Owner, bytes uint64) error {
 	if account.MaxBytes == 0 || bytes <= account.MaxBytes {
 		return nil
 	}
@@ -117,7 +118,7 @@ func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, 
 // UsageWithInterim is Usage, but includes interim pins in the number of pins, as the API of every
 // release does. It is cheaper, because it needs no search for interim pins.
 func (c *Consensus) UsageWithInterim(ctx context.Context, account string) (pinset.Account, error) {
-	if err := CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return pinset.Account{}, fmt.Errorf("read usage of %s: %w", account, err)
 	}
 	if err := c.Barrier(ctx); err != nil {
@@ -130,7 +131,7 @@ func (c *Consensus) UsageWithInterim(ctx context.Context, account string) (pinse
 // removes a pin only while its size is unknown, so protectPinned settles such pins at 0 bytes,
 // provisionally. If a pin still exists afterwards, no other account's quota can remove it.
 func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
-	account := OwnerOf(ctx)
+	account := authz.OwnerOf(ctx)
 	var ops []pinset.Op
 	for _, op := range call {
 		cid := op.Pin.Cid
@@ -156,7 +157,7 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 	}
 	// The results of the operations are ignored: a SettleOp fails only if its pin is gone or already
 	// settled.
-	if _, err := c.Commit(AsSideEffect(ctx), CommitOptions{}, ops...); err != nil {
+	if _, err := c.Commit(authz.AsSideEffect(ctx), CommitOptions{}, ops...); err != nil {
 		return fmt.Errorf("protect pins from the quotas of other accounts: %w", err)
 	}
 	return nil
@@ -165,7 +166,7 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
 // atomic call instead gets errStaleLimit, which causes a retry, if interim pins may have caused the
 // refusal.
-func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, c *chargedCall,
+func (q *Quotas) explainQuotaErrors(ctx context.Context, account authz.Owner, c *chargedCall,
 	done Commit) {
 	for i, err := range done.Errs {
 		if !errors.Is(err, ErrOverPins) && !errors.Is(err, ErrOverBytes) {

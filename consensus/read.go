@@ -8,6 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -87,7 +88,7 @@ func (c *Consensus) Local() PinReader { return c.machine.Store }
 
 // Pins returns the pinset for linearizable reads: Local after a Barrier.
 func (c *Consensus) Pins(ctx context.Context) (PinReader, error) {
-	if err := CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}
 	if err := c.Barrier(ctx); err != nil {
@@ -102,7 +103,7 @@ func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
 	if _, err := c.Pins(ctx); err != nil {
 		return nil, err
 	}
-	owner := OwnerOf(ctx)
+	owner := authz.OwnerOf(ctx)
 	return pinset.OwnerView{Store: c.machine.Store, Owner: owner.Name, Sees: owner.Sees,
 		Mask: owner.Mask,
 		Now:  c.opts.Now()}, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -24,7 +25,7 @@ func TestUpdatesAreAtomic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		entry, err := pins.Entry(AsOperator(t.Context()), from.Cid)
+		entry, err := pins.Entry(authz.AsOperator(t.Context()), from.Cid)
 		revision := entry.Revision
 		if err != nil || revision == 0 {
 			t.Fatalf("revision %d, %v", revision, err)
@@ -88,7 +89,7 @@ func TestStaleReadsNeedNoLeader(t *testing.T) {
 	followers[1].stop()
 	m := followers[0]
 	eventually(t, func() bool { return m.Status().Leader == "" })
-	if IsStale(AsOperator(t.Context())) {
+	if IsStale(authz.AsOperator(t.Context())) {
 		t.Error("a plain context is stale")
 	}
 	ctx := WithStale(limit(t))

@@ -9,6 +9,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -124,7 +125,7 @@ func (c *simClient) change(l *life, limit time.Duration, in simInput) {
 
 func (c *simClient) commit(l *life, limit time.Duration, atomic bool,
 	ops []pinset.Op) (Commit, error) {
-	ctx, cancel := context.WithTimeout(request.WithID(AsOperator(context.Background()),
+	ctx, cancel := context.WithTimeout(request.WithID(authz.AsOperator(context.Background()),
 		fmt.Sprint("client-", c.n)), limit)
 	defer cancel()
 	return l.Commit(ctx, CommitOptions{Atomic: atomic}, ops...)
@@ -168,7 +169,7 @@ func (c *simClient) expect(what string, err error) {
 
 // pins returns the pinset for a read, or nil if that failed.
 func (c *simClient) pins(l *life, limit time.Duration) PinReader {
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), limit)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), limit)
 	defer cancel()
 	if c.w.broke.staleReads {
 		ctx = WithStale(ctx)
@@ -189,7 +190,7 @@ func (c *simClient) get(l *life, limit time.Duration, group, slot int) bool {
 	if pins == nil {
 		return false
 	}
-	entry, err := pins.Entry(AsOperator(context.Background()), pintest.Cid(n))
+	entry, err := pins.Entry(authz.AsOperator(context.Background()), pintest.Cid(n))
 	p, revision := entry.Pin, entry.Revision
 	if err != nil {
 		c.expect("read", err)

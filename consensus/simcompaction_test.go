@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -68,7 +69,7 @@ func inGrownCluster(t *testing.T, pins int, script func(g *grownCluster)) {
 // write adds one pin, and waits in virtual time until the next write is due.
 func (g *grownCluster) write() {
 	g.writes++
-	_, err := g.first.up().Commit(AsOperator(g.t.Context()), CommitOptions{},
+	_, err := g.first.up().Commit(authz.AsOperator(g.t.Context()), CommitOptions{},
 		pinset.PinOp(pintest.Plain(g.writes)))
 	testkit.Must(g.t, err)
 	time.Sleep(grownWriteInterval)

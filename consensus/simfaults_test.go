@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -99,7 +100,7 @@ func (w *world) handover(p *simPeer) {
 	if l == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), time.Second)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), time.Second)
 	defer cancel()
 	if l.Leadership.Handover(ctx) == nil { // it may fail: the network is bad
 		w.count(func(s *simStats) { s.Handovers++ })

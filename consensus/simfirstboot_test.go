@@ -12,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -45,7 +46,7 @@ func simulateFirstBoot(t *testing.T, seed uint64, discord bool) (err error) {
 		if w, err = newPeers(seed, simPeers(seed), simSabotage{}, longerLog); err != nil {
 			return
 		}
-		ctx, cancel := context.WithCancel(AsOperator(t.Context()))
+		ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 		var founding sync.WaitGroup
 		for i, p := range w.peers {
 			members := w.ids()

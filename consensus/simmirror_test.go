@@ -12,6 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -28,7 +29,7 @@ func (l *life) follow(w *world) {
 	err := l.reload()
 	for skipped := 0; err == nil; {
 		var ch pinset.Changes
-		if ch, err = l.Next(AsOperator(context.Background())); err != nil {
+		if ch, err = l.Next(authz.AsOperator(context.Background())); err != nil {
 			break
 		}
 		if skipped++; w.broke.lostChanges && skipped%3 == 0 {
@@ -89,7 +90,7 @@ func (l *life) checkMirror() error {
 
 func pinNames(pins PinReader) (map[clusterapi.Cid]string, error) {
 	names := make(map[clusterapi.Cid]string)
-	_, err := pins.Scan(AsOperator(context.Background()), pinset.Query{},
+	_, err := pins.Scan(authz.AsOperator(context.Background()), pinset.Query{},
 		func(p clusterapi.Pin) error {
 			names[p.Cid] = p.Name
 			return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
@@ -118,7 +119,7 @@ func newReplacement(seed uint64, n int) (*replacement, error) {
 
 // commit commits operations through any running peer of the cluster.
 func (r *replacement) commit(ops ...pinset.Op) error {
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), simRecovery)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), simRecovery)
 	defer cancel()
 	return r.try(ctx, func(l *life) error {
 		_, err := l.Commit(ctx, CommitOptions{}, ops...)
@@ -159,7 +160,7 @@ func (r *replacement) joinAs(ctx context.Context, name string) error {
 
 // observe starts to watch. end stops that.
 func (r *replacement) observe() (end func()) {
-	ctx, cancel := context.WithCancel(AsOperator(context.Background()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(context.Background()))
 	var watching sync.WaitGroup
 	watching.Go(func() { r.watch(ctx) })
 	return func() {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -141,7 +142,7 @@ func (r *restoreSim) slot(i int) *simPeer {
 
 // run makes one to three restores, each from images that were taken before it.
 func (r *restoreSim) run() {
-	ctx, stop := context.WithCancel(AsOperator(context.Background()))
+	ctx, stop := context.WithCancel(authz.AsOperator(context.Background()))
 	var writers sync.WaitGroup
 	for i := range r.size {
 		writers.Go(func() { r.write(ctx, i, rand.New(rand.NewPCG(r.seed, 5000+uint64(i)))) })
@@ -288,7 +289,7 @@ func (r *restoreSim) replace(p *simPeer) {
 		if l == nil || l == p {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 5*time.Second)
+		ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), 5*time.Second)
 		life := l.up()
 		err := ErrClosed
 		if life != nil {
@@ -322,11 +323,11 @@ func (r *restoreSim) awaitHealth() {
 		}
 		if leader := r.leader(); leader != nil && leader.up() != nil &&
 			!leader.up().RaftConfig.IsMember(p.id) {
-			ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 5*time.Second)
+			ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), 5*time.Second)
 			_ = leader.up().AddPeer(ctx, p.id) // as package peer does; the next round tries again
 			cancel()
 		}
-		if l.RaftConfig.isVoter() && r.pin(AsOperator(context.Background()), l, 1_000_000) {
+		if l.RaftConfig.isVoter() && r.pin(authz.AsOperator(context.Background()), l, 1_000_000) {
 			i++
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
@@ -50,7 +51,7 @@ func (r *restoreSim) outvoteTheThird() {
 		if leader == nil {
 			return false
 		}
-		_, err := leader.up().Commit(AsOperator(context.Background()), CommitOptions{},
+		_, err := leader.up().Commit(authz.AsOperator(context.Background()), CommitOptions{},
 			pinset.PinOp(pintest.Plain(0)))
 		return err == nil && compactNow(leader.up().Consensus) == nil
 	})
@@ -60,7 +61,7 @@ func (r *restoreSim) outvoteTheThird() {
 // mustPin pins pintest.Cid(n) through a peer, and retries until that is acknowledged.
 func (r *restoreSim) mustPin(p *simPeer, n int) {
 	r.await("the pin is acknowledged", func() bool {
-		return r.pin(AsOperator(context.Background()), p.up(), n)
+		return r.pin(authz.AsOperator(context.Background()), p.up(), n)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -27,7 +28,7 @@ func TestLostRepliesAfterSnapshot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		watching, stop := context.WithCancel(AsOperator(t.Context()))
+		watching, stop := context.WithCancel(authz.AsOperator(t.Context()))
 		w.background.Go(func() { w.monitor(watching) })
 		defer func() {
 			stop()
@@ -71,7 +72,7 @@ func (w *world) restores() int {
 func (w *world) commitSome(t *testing.T, p *simPeer, n int) {
 	t.Helper()
 	for range n {
-		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 10*time.Second)
+		ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 10*time.Second)
 		_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(0)))
 		cancel()
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -43,7 +44,7 @@ func simulateSuccession(t *testing.T, seed uint64, lies bool) (err error) {
 		}
 		r.cloud.set(func(c *simCloud) { c.lies = lies })
 		end := r.observe()
-		ctx, cancel := context.WithCancel(AsOperator(t.Context()))
+		ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 		var replacing sync.WaitGroup
 		replacing.Go(func() { r.replaceUnderFaults(ctx, returns) })
 		r.run(simReplaceLength)

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -148,10 +149,10 @@ func simLength(seed uint64) time.Duration { return time.Duration(3+seed%5) * tim
 
 // run runs clients and faults for the given time and waits for them.
 func (w *world) run(length time.Duration) {
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), length)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), length)
 	defer cancel()
 	var monitor sync.WaitGroup
-	watching, stopWatching := context.WithCancel(AsOperator(context.Background()))
+	watching, stopWatching := context.WithCancel(authz.AsOperator(context.Background()))
 	monitor.Go(func() { w.monitor(watching) })
 	var faults, clients sync.WaitGroup
 	for _, f := range schedule(w.seed, len(w.peers), length) {
@@ -232,7 +233,7 @@ func (w *world) acked() int {
 
 // checkEqual compares the states of the peers byte for byte.
 func (w *world) checkEqual() {
-	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), simRecovery)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), simRecovery)
 	defer cancel()
 	var last uint64
 	for _, p := range w.peers {

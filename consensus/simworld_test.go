@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
@@ -304,7 +305,7 @@ func (p *simPeer) stop(handover bool) {
 	}
 	p.disk.Thaw() // a process ends only when its writes do
 	if handover {
-		ctx, cancel := context.WithTimeout(AsOperator(context.Background()), time.Second)
+		ctx, cancel := context.WithTimeout(authz.AsOperator(context.Background()), time.Second)
 		if l.Leadership.Handover(ctx) == nil { // it may fail: the network is bad
 			p.w.count(func(s *simStats) { s.Handovers++ })
 		}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -26,7 +27,7 @@ func replace(t *testing.T, story func(ctx context.Context, r *replacement) error
 			t.Fatal(err)
 		}
 		end := r.observe()
-		err = story(AsOperator(t.Context()), r)
+		err = story(authz.AsOperator(t.Context()), r)
 		end()
 		r.bury()
 		r.finish()
@@ -179,7 +180,7 @@ func TestSuccessionOfAnOldRecord(t *testing.T) {
 		}
 		record := func(text string) error { return r.commit(pinset.SetMemberOp(r.old.id, []byte(text))) }
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine] = true })
-		err = errors.Join(record(" "+oldMachine), r.ends(AsOperator(t.Context())),
+		err = errors.Join(record(" "+oldMachine), r.ends(authz.AsOperator(t.Context())),
 			r.awaitVoters(r.peers...),
 			record("s2 "+oldMachine), r.awaitVoters(r.peers[0], r.peers[1], r.new))
 		r.bury()
@@ -203,7 +204,7 @@ func TestSuccessionOfAWipedDisk(t *testing.T) {
 				record := slot + " " + oldMachine
 				err = r.commit(pinset.SetMemberOp(r.old.id, []byte(record)))
 				r.kill(r.old, rand.New(rand.NewPCG(1, 1)))
-				err = errors.Join(err, r.joinAs(AsOperator(t.Context()), record),
+				err = errors.Join(err, r.joinAs(authz.AsOperator(t.Context()), record),
 					r.awaitVoters(r.peers[0], r.peers[1], r.new), r.awaitNoRecord())
 				r.kill(r.peers[1], rand.New(rand.NewPCG(1, 1)))
 				if err = errors.Join(err, r.commit(pinset.PinOp(pintest.Plain(1)))); err != nil {
@@ -230,7 +231,7 @@ func TestNoSuccessionWithoutMajority(t *testing.T) {
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine], c.gone["m1"] = true, true })
 		end := r.observe()
 		r.kill(r.peers[1], rand.New(rand.NewPCG(1, 1)))
-		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 30*time.Second)
+		ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 30*time.Second)
 		defer cancel()
 		if err := r.ends(ctx); err == nil {
 			t.Error("a peer has joined without a majority")

@@ -17,6 +17,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/request"
@@ -111,7 +112,7 @@ func TestLeaderReceivesRequests(t *testing.T) {
 	calls := []*call{
 		newCall(one, 1, encodeCall(t, pinset.PinOp(pintest.Plain(1)))),
 		// for no request
-		newCall(AsOperator(t.Context()), 1, encodeCall(t, pinset.PinOp(pintest.Plain(2)))),
+		newCall(authz.AsOperator(t.Context()), 1, encodeCall(t, pinset.PinOp(pintest.Plain(2)))),
 		newCall(two, 1, encodeCall(t, pinset.PinOp(pintest.Plain(3)))),
 	}
 	follower.proposer.send(calls, len(calls))
@@ -274,7 +275,7 @@ func TestInvalidRequestsAreIgnored(t *testing.T) {
 func TestUntracedRequestsAllocateNothing(t *testing.T) {
 	var of requests
 	for i := range 64 {
-		of = append(of, request.WithID(AsOperator(t.Context()), fmt.Sprint("id", i)))
+		of = append(of, request.WithID(authz.AsOperator(t.Context()), fmt.Sprint("id", i)))
 	}
 	if n := testing.AllocsPerRun(100, func() { of.begin("propose").end(nil) }); n != 0 {
 		t.Errorf("%v allocations where nothing is traced", n)
@@ -284,7 +285,7 @@ func TestUntracedRequestsAllocateNothing(t *testing.T) {
 	}
 	none := make(requests, 64)
 	for i := range none {
-		none[i] = AsOperator(t.Context())
+		none[i] = authz.AsOperator(t.Context())
 	}
 	if n := testing.AllocsPerRun(100, func() { none.pack() }); n != 0 {
 		t.Errorf("%v allocations where there is no request", n)

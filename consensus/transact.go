@@ -7,6 +7,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -24,7 +25,7 @@ import (
 // The options Atomic and OnLeader always apply. Transact returns the errors of decide and Commit.
 func (c *Consensus) Transact(ctx context.Context,
 	decide func(context.Context) ([]pinset.Op, error), o CommitOptions) (Commit, error) {
-	if err := CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return Commit{}, err
 	}
 	ctx = WithoutReadSnapshot(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
@@ -62,7 +63,7 @@ func (a API) UnpinPath(ctx context.Context, path string) (clusterapi.Pin, error)
 func (a API) PeerAdd(ctx context.Context, id peer.ID) (*clusterapi.ID, error) {
 	// A change of raft's membership cannot carry an audit log entry, so commit that entry separately,
 	// with a no-op.
-	consensus.Describe(ctx, "add the member %s", id)
+	authz.Describe(ctx, "add the member %s", id)
 	if _, err := a.peer.consensus.Commit(ctx, consensus.CommitOptions{},
 		consensus.NoOp()); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -34,7 +35,7 @@ func (w *busyWriter) Write(b []byte) (int, error) {
 func albumOps(n int) []pinset.Op {
 	pin := pintest.Plain(n)
 	entry := pinset.Entry{Cid: pin.Cid}.With(
-		pinset.Claim{Owner: consensus.ClaimPrefix("albums") + "holiday", Pin: pin})
+		pinset.Claim{Owner: authz.ClaimPrefix("albums") + "holiday", Pin: pin})
 	return []pinset.Op{entry.Op(), pinset.SetValueOp("album/"+pin.Cid.String(), make([]byte, 200))}
 }
 
@@ -42,7 +43,7 @@ func albumOps(n int) []pinset.Op {
 func TestBackupIsConsistent(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	albums := 0
 	add := func(n int) {
 		var ops []pinset.Op
@@ -97,7 +98,7 @@ func TestTransactionWithinAReadSnapshot(t *testing.T) {
 		r.Value.N++
 		return []pinset.Op{counter.Set(r)}, err
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := p.InReadSnapshot(ctx, func(ctx context.Context) error {
 		for range 2 {
@@ -118,7 +119,7 @@ func TestTransactionWithinAReadSnapshot(t *testing.T) {
 func TestEachKept(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	p.consensus.SetAccountNamer(func(id string) string { return strings.TrimPrefix(id, "user ") })
 	direct := clusterapi.PinWithOpts(pintest.Cid(1),
 		clusterapi.PinOptions{Name: "one", Mode: clusterapi.PinModeDirect})

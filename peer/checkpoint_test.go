@@ -9,6 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -35,7 +36,7 @@ func TestCheckpointIsVoidAfterAnyChange(t *testing.T) {
 	run := func(copyTo string) {
 		p := startPeer(t, o)
 		p.awaitReady()
-		_, err := p.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+		_, err := p.consensus.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 			pinset.PinOp(unavailable))
 		testkit.Must(t, err)
 		testkit.Must(t, p.reconciler.AwaitChecked(t.Context()))

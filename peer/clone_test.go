@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/members"
@@ -25,7 +26,7 @@ import (
 // refused starts a peer that must end because another process has its identity.
 func refused(t *testing.T, o Options) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	p, err := Open(ctx, o)
 	if errors.Is(err, members.ErrClone) {
@@ -54,7 +55,7 @@ func TestCloneIsRefused(t *testing.T) {
 	testkit.Must(t, copyIdentity(one.Dir, copied.Dir))
 	startPeer(t, copied).expectEnd(members.ErrClone)
 	eventually(t, "the original says so", func() bool {
-		v, err := original.Vitals(consensus.AsOperator(t.Context()))
+		v, err := original.Vitals(authz.AsOperator(t.Context()))
 		return err == nil && len(v.Apart) == 1 && strings.Contains(v.Apart[0], "identity")
 	})
 	member.awaitReady()
@@ -155,7 +156,7 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			refused(t, one)
 
 			// The copy is lost for good, and the operator follows the advice.
-			operator := consensus.AsOperator(t.Context())
+			operator := authz.AsOperator(t.Context())
 			testkit.Must(t, member.members.RemoveMember(operator, clone.ID()))
 			original = startPeer(t, one)
 			eventually(t, "the original is a member again", func() bool {

@@ -11,6 +11,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -46,15 +47,15 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 	r.awaitReady()
 	for name, run := range map[string]func(pins.Store) error{
 		"keep": func(store pins.Store) error {
-			return r.API().StoreAndClaim(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+			return r.API().StoreAndClaim(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 				"bucket a",
 				store,
-				func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error) {
+				func(context.Context, authz.Owner) ([]records.Use, []pinset.Op, error) {
 					return nil, nil, nil
 				})
 		},
 		"stage": func(store pins.Store) error {
-			_, err := r.API().Stage(consensus.AsOperator(t.Context()), store)
+			_, err := r.API().Stage(authz.AsOperator(t.Context()), store)
 			return err
 		},
 	} {

@@ -17,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
@@ -127,7 +128,7 @@ func (s *staging) meet(t *testing.T, copies []*runningPeer, reached int) {
 	commit := func(p *runningPeer, who string) {
 		root, _ := tree(t, t.Name()+who)
 		eventually(t, who+" commit a pin", func() bool {
-			_, err := p.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+			_, err := p.consensus.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 				pinset.PinOp(clusterapi.PinCid(clusterapi.NewCid(root.Cid()))))
 			return err == nil
 		})

@@ -12,7 +12,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -32,7 +32,7 @@ func TestDirectory(t *testing.T) {
 	a, b := start(0), start(1)
 	a.awaitReady()
 	b.awaitReady()
-	d, ctx := a.Directory(), consensus.AsOperator(t.Context())
+	d, ctx := a.Directory(), authz.AsOperator(t.Context())
 	holds := func(c cid.Cid, want ...peer.ID) bool {
 		got, err := d.Holders(ctx, c)
 		return err == nil && slices.Equal(got, want)
@@ -45,7 +45,7 @@ func TestDirectory(t *testing.T) {
 	object := merkledag.NewRawNode([]byte("ciphertext"))
 	testkit.Must(t, a.Node().DAG.Add(ctx, object))
 	if _, err := a.API().Pin(ctx, clusterapi.NewCid(object.Cid()),
-		clusterapi.PinOptions{Name: consensus.PrivatePin + "s3://vault"}); err != nil {
+		clusterapi.PinOptions{Name: authz.PrivatePin + "s3://vault"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.consensus.Barrier(ctx); err != nil { // the directory reads the applied state

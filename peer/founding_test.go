@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/raftstore"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
@@ -80,7 +81,7 @@ func oneCluster(t *testing.T, peers ...*runningPeer) {
 func TestExpectedPeersFoundACluster(t *testing.T) {
 	t.Parallel()
 	options, list := trio(t)
-	addrs, _ := list.Addrs(consensus.AsOperator(t.Context()))
+	addrs, _ := list.Addrs(authz.AsOperator(t.Context()))
 	list.set(nil, errors.New("no answer"))
 	a, b := startPeer(t, options[0]), startPeer(t, options[1])
 	list.set(addrs[:2], nil)
@@ -264,7 +265,7 @@ func TestRecordDecidesWhoFounds(t *testing.T) {
 	}
 	cell.up()
 	oneCluster(t, peers...)
-	if set, _ := record.Read(consensus.AsOperator(t.Context())); len(set) != 3 {
+	if set, _ := record.Read(authz.AsOperator(t.Context())); len(set) != 3 {
 		t.Errorf("recorded is %v", set)
 	}
 	late := testOptions(filepath.Join(t.TempDir(), "late"), "127.0.0.1:0")
@@ -291,9 +292,9 @@ func TestCopiedPeerEnds(t *testing.T) {
 	r.awaitReady()
 	copied := testOptions(filepath.Join(dir, "copy"), addrs[1], addrs...)
 	testkit.Must(t, copyIdentity(one.Dir, copied.Dir))
-	clone, err := Open(consensus.AsOperator(t.Context()), copied)
+	clone, err := Open(authz.AsOperator(t.Context()), copied)
 	testkit.Must(t, err)
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := clone.Serve(ctx); !errors.Is(err, members.ErrClone) ||
 		!strings.Contains(err.Error(), addrs[0]) {

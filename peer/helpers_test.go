@@ -19,7 +19,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
@@ -118,7 +118,7 @@ func startPeer(t testing.TB, o Options) *runningPeer {
 
 // servePeer serves an open peer, until stop or the end of the test.
 func servePeer(t testing.TB, p *Peer) *runningPeer {
-	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(context.Background()))
 	r := &runningPeer{Peer: p, t: t, cancel: cancel, served: make(chan error, 1)}
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
@@ -45,7 +46,7 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 		next, err = d.NextIdentity(ident.ID)
 	}
 	if err == nil {
-		err = members.Retire(consensus.AsOperator(t.Context()),
+		err = members.Retire(authz.AsOperator(t.Context()),
 			members.Options{Discovery: o.Discovery, Key: ident.PrivateKey,
 				Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next, nil)
 	}
@@ -62,7 +63,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
 		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	pin.Allocations = []peer.ID{old}
-	if _, err := peers[0].consensus.Commit(consensus.AsOperator(t.Context()),
+	if _, err := peers[0].consensus.Commit(authz.AsOperator(t.Context()),
 		consensus.CommitOptions{},
 		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
@@ -88,7 +89,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 		return err == nil && slices.Equal(now.Allocations, []peer.ID{again.ID()})
 	})
 	again.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusRecursive)
-	if v, err := again.Vitals(consensus.AsOperator(t.Context())); err != nil || len(v.SetAside) != 1 {
+	if v, err := again.Vitals(authz.AsOperator(t.Context())); err != nil || len(v.SetAside) != 1 {
 		t.Errorf("set aside: %v, %v", v.SetAside, err)
 	}
 }
@@ -126,7 +127,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	again.stop()
 	anew := awaitReplaced(t, startPeer(t, copied))
 	anew.awaitReady()
-	v, err := anew.Vitals(consensus.AsOperator(t.Context()))
+	v, err := anew.Vitals(authz.AsOperator(t.Context()))
 	if err != nil || len(v.SetAside) != 2 || !strings.Contains(v.SetAside[1], api.ForeignMark) ||
 		anew.ID() == again.ID() {
 		t.Errorf("peer %s, set aside: %v, %v", anew.ID(), v.SetAside, err)
@@ -144,13 +145,13 @@ func TestDamagedPeerWithoutOthersWaits(t *testing.T) {
 	one.awaitReady()
 	one.stop()
 	damageLog(t, options.Dir)
-	if _, err := Open(consensus.AsOperator(t.Context()), options); !errors.Is(err,
+	if _, err := Open(authz.AsOperator(t.Context()), options); !errors.Is(err,
 		datadir.ErrDamaged) ||
 		!errors.Is(err, consensus.ErrCorrupt) {
 		t.Errorf("alone: %v", err)
 	}
 	options.Discovery = fixedDiscovery(addrs)
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 2*time.Second)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 2*time.Second)
 	defer cancel()
 	if _, err := Open(ctx, options); !errors.Is(err, datadir.ErrDamaged) ||
 		!errors.Is(err, context.DeadlineExceeded) {

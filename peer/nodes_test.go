@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/test/testkit"
@@ -19,7 +19,7 @@ import (
 // summaryOf returns the status of a pin on its holders, as r reports it.
 func summaryOf(t *testing.T, r *runningPeer, c clusterapi.Cid) pinstatus.Summary {
 	t.Helper()
-	pins, err := r.API().Summaries(consensus.AsOperator(t.Context()), []clusterapi.Cid{c})
+	pins, err := r.API().Summaries(authz.AsOperator(t.Context()), []clusterapi.Cid{c})
 	testkit.Must(t, err)
 	return pins[0]
 }
@@ -42,7 +42,7 @@ func TestSummaries(t *testing.T) {
 		lost:   {ReplicationFactorMin: -1, ReplicationFactorMax: -1},
 		single: {ReplicationFactorMin: 1, ReplicationFactorMax: 1, UserAllocations: []peer.ID{b.ID()}},
 	} {
-		if _, err := a.API().Pin(consensus.AsOperator(t.Context()), c, o); err != nil {
+		if _, err := a.API().Pin(authz.AsOperator(t.Context()), c, o); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -68,7 +68,7 @@ func TestSummaries(t *testing.T) {
 		for _, other := range []*runningPeer{a, b} {
 			// Once they have exchanged hellos.
 			eventually(t, r.opts.Name+" knows the node of "+other.opts.Name, func() bool {
-				nodes, err := r.API().Nodes(consensus.AsOperator(t.Context()))
+				nodes, err := r.API().Nodes(authz.AsOperator(t.Context()))
 				testkit.Must(t, err)
 				addrs := nodes[other.ID()]
 				return len(addrs) > 0 && strings.HasSuffix(addrs[0].String(),
@@ -87,7 +87,7 @@ func TestSummaries(t *testing.T) {
 
 // The leader records the IDs of the nodes once self is published, so they outlive their machines.
 func TestLeaderRecordsNodeIDs(t *testing.T) {
-	ctx, p := consensus.AsOperator(t.Context()), startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
+	ctx, p := authz.AsOperator(t.Context()), startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
 	root, _ := p.addTree("published")
 	_, self, err := p.Keys(ctx, false)

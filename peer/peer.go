@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
@@ -119,7 +120,7 @@ type closer struct {
 // After consensus.ErrDiverged or members.ErrReadmitted, close the peer and open it again. After
 // ErrReplaced, close it, call SwitchIdentity, and open it again.
 func (p *Peer) Serve(ctx context.Context) error {
-	ctx = consensus.AsOperator(ctx)
+	ctx = authz.AsOperator(ctx)
 	if p.restored {
 		return p.awaitReplacement(ctx)
 	}

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
@@ -28,7 +29,7 @@ import (
 // pinned pins like package proxy, and waits for the holders.
 func (r *runningPeer) pinned(c cid.Cid, mode clusterapi.PinMode, name string, fetch bool) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(r.t.Context()), waitTimeout)
 	defer cancel()
 	unlock := r.Node().Blockstore.PinLock(ctx)
 	await, err := r.API().ForNode().PinAndCommit(ctx, c, mode, name, !fetch)
@@ -44,16 +45,16 @@ func (r *runningPeer) pinned(c cid.Cid, mode clusterapi.PinMode, name string, fe
 // committed reads a pin of the pinset.
 func (r *runningPeer) committed(c cid.Cid) (clusterapi.Pin, error) {
 	r.t.Helper()
-	st, err := r.API().ForNode().State(consensus.AsOperator(r.t.Context()))
+	st, err := r.API().ForNode().State(authz.AsOperator(r.t.Context()))
 	if err != nil {
 		r.t.Fatalf("read the pinset: %v", err)
 	}
-	return st.Get(consensus.AsOperator(r.t.Context()), clusterapi.NewCid(c))
+	return st.Get(authz.AsOperator(r.t.Context()), clusterapi.NewCid(c))
 }
 
 func (r *runningPeer) local(c cid.Cid) clusterapi.IPFSPinStatus {
 	r.t.Helper()
-	status, err := r.localPins.Status(consensus.AsOperator(r.t.Context()), c)
+	status, err := r.localPins.Status(authz.AsOperator(r.t.Context()), c)
 	if err != nil {
 		r.t.Fatalf("look up local pin: %v", err)
 	}
@@ -95,7 +96,7 @@ func TestOnePeer(t *testing.T) {
 	if s := r.Consensus(); s.Leader != r.ID() {
 		t.Errorf("the leader is %s", s.Leader)
 	}
-	if _, err := Open(consensus.AsOperator(t.Context()), options); !errors.Is(err, datadir.ErrInUse) {
+	if _, err := Open(authz.AsOperator(t.Context()), options); !errors.Is(err, datadir.ErrInUse) {
 		t.Errorf("opening the same directory again gives %v", err)
 	}
 	kept, _ := r.addTree("kept")
@@ -105,11 +106,11 @@ func TestOnePeer(t *testing.T) {
 	if got := r.local(dropped.Cid()); got != clusterapi.IPFSPinStatusDirect {
 		t.Errorf("the direct pin is %v on the node", got)
 	}
-	if err := r.API().ForNode().Unpin(consensus.AsOperator(t.Context()), dropped.Cid()); err != nil {
+	if err := r.API().ForNode().Unpin(authz.AsOperator(t.Context()), dropped.Cid()); err != nil {
 		t.Errorf("unpin: %v", err)
 	}
 	r.awaitLocal(dropped.Cid(), clusterapi.IPFSPinStatusUnpinned)
-	if err := r.API().ForNode().Unpin(consensus.AsOperator(t.Context()),
+	if err := r.API().ForNode().Unpin(authz.AsOperator(t.Context()),
 		dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("unpin what is not pinned: %v", err)
 	}
@@ -140,7 +141,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	r.awaitReady()
 	from, _ := r.addTree("from")
 	to, _ := r.addTree("to")
-	_, err := r.API().Pin(consensus.AsOperator(t.Context()), clusterapi.NewCid(from.Cid()),
+	_, err := r.API().Pin(authz.AsOperator(t.Context()), clusterapi.NewCid(from.Cid()),
 		clusterapi.PinOptions{
 			Name: "old", Metadata: map[string]string{"k": "v"}, ExpireAt: time.Now().Add(time.Hour),
 			ReplicationFactorMin: -1, ReplicationFactorMax: -1,
@@ -152,10 +153,10 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Errorf("pinned again: %+v, %v", pin, err)
 	}
 
-	await, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
+	await, err := r.API().ForNode().Update(authz.AsOperator(t.Context()), from.Cid(), to.Cid(),
 		true)
 	testkit.Must(t, err)
-	if err := await(consensus.AsOperator(t.Context())); err != nil {
+	if err := await(authz.AsOperator(t.Context())); err != nil {
 		t.Errorf("await: %v", err)
 	}
 	pin, err = r.committed(to.Cid())
@@ -166,7 +167,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Errorf("the old pin gives %v", err)
 	}
 	r.awaitLocal(from.Cid(), clusterapi.IPFSPinStatusUnpinned)
-	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
+	if _, err := r.API().ForNode().Update(authz.AsOperator(t.Context()), from.Cid(), to.Cid(),
 		false); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of what is not pinned: %v", err)
@@ -174,7 +175,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	expired := clusterapi.PinWithOpts(clusterapi.NewCid(from.Cid()),
 		clusterapi.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
 	testkit.Must(t, r.restorePin(expired, clusterapi.NewCid(to.Cid())))
-	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
+	if _, err := r.API().ForNode().Update(authz.AsOperator(t.Context()), from.Cid(), to.Cid(),
 		true); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of a pin that has expired: %v", err)
@@ -188,7 +189,7 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 	root, _ := r.addTree("not committed")
 	from, _ := r.addTree("from")
 	r.pinned(from.Cid(), clusterapi.PinModeRecursive, "", false)
-	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 	cancel()
 	if _, err := r.API().ForNode().PinAndCommit(ctx, root.Cid(), clusterapi.PinModeRecursive, "",
 		true); !errors.Is(err,
@@ -225,7 +226,7 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		b.cancel()
 		eventually(t, "b stops serving", func() bool { return len(b.served) > 0 })
 		testkit.Must(t, b.consensus.Close())
-		ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 200*time.Millisecond)
+		ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
 		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), clusterapi.PinModeRecursive, "", true)
 		lock.Unlock(ctx)
@@ -281,7 +282,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	if pin, err := b.committed(root.Cid()); err != nil || pin.Name != "shared" {
 		t.Errorf("the other one reads %+v, %v", pin, err)
 	}
-	if err := b.API().ForNode().Unpin(consensus.AsOperator(t.Context()), root.Cid()); err != nil {
+	if err := b.API().ForNode().Unpin(authz.AsOperator(t.Context()), root.Cid()); err != nil {
 		t.Errorf("unpin through the other one: %v", err)
 	}
 	if _, err := a.committed(root.Cid()); !errors.Is(err, state.ErrNotFound) {
@@ -292,7 +293,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	gone := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
 		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	gone.Allocations = append(gone.Allocations, b.ID())
-	if err := a.holdings.WaitForCopies(consensus.AsOperator(t.Context()),
+	if err := a.holdings.WaitForCopies(authz.AsOperator(t.Context()),
 		holdings.CommittedPin{Pin: gone}, 1); err != nil {
 		t.Errorf("a pin that was removed: %v", err)
 	}
@@ -301,10 +302,10 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 func TestServeRefusesAWrongSecret(t *testing.T) {
 	t.Parallel()
 	_, addr := newHost(t, testSecret(1))
-	p, err := Open(consensus.AsOperator(t.Context()),
+	p, err := Open(authz.AsOperator(t.Context()),
 		testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0", addr))
 	testkit.Must(t, err)
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := p.Serve(ctx); !errors.Is(err, link.ErrSecretDiffers) ||
 		!strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "cluster.secret") {
@@ -356,6 +357,6 @@ func TestOpenDialsNobody(t *testing.T) {
 
 // restorePin commits a pin as if from a backup, and removes others.
 func (r *runningPeer) restorePin(pin clusterapi.Pin, remove ...clusterapi.Cid) error {
-	return r.pinset.BeginRestore(nil).Commit(consensus.AsOperator(r.t.Context()), pintest.Unowned(pin),
+	return r.pinset.BeginRestore(nil).Commit(authz.AsOperator(r.t.Context()), pintest.Unowned(pin),
 		remove, func(context.Context, pinset.Claim, uint64, bool) bool { return false })
 }

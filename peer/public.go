@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -92,4 +92,4 @@ func (p *Peer) publicHolders(ctx context.Context, c cid.Cid) ([]peer.ID, error) 
 	return p.holdings.Holders(ctx, entry.Pin)
 }
 
-func isPublic(c pinset.Claim) bool { return !consensus.IsPrivate(c) }
+func isPublic(c pinset.Claim) bool { return !authz.IsPrivate(c) }

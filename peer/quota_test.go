@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 )
@@ -18,10 +19,10 @@ import (
 func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	r.awaitReady()
-	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
-	other := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token other", MaxBytes: 5000})
+	limited := authz.WithOwner(t.Context(), authz.Owner{Name: "token limited", MaxBytes: 1000})
+	other := authz.WithOwner(t.Context(), authz.Owner{Name: "token other", MaxBytes: 5000})
 	add := func(c clusterapi.Cid) error {
-		_, err := r.API().PinUploaded(consensus.AsOperator(t.Context()),
+		_, err := r.API().PinUploaded(authz.AsOperator(t.Context()),
 			pins.Write{Merge: true}, c, clusterapi.PinOptions{}, nil)
 		return err
 	}
@@ -35,7 +36,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 			return err
 		}, false},
 		"one without a quota": {func(c clusterapi.Cid) error {
-			_, err := r.API().Pin(consensus.AsOperator(t.Context()), c, clusterapi.PinOptions{})
+			_, err := r.API().Pin(authz.AsOperator(t.Context()), c, clusterapi.PinOptions{})
 			return err
 		}, true},
 		"one with another": {func(c clusterapi.Cid) error {
@@ -44,14 +45,14 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		}, true},
 		"one who adds by REST": {add, true},
 		"many at once": {func(c clusterapi.Cid) error {
-			return r.API().ChangePins(consensus.AsOperator(t.Context()),
+			return r.API().ChangePins(authz.AsOperator(t.Context()),
 				[]pinset.Op{pinset.PinOp(clusterapi.PinCid(c))})[0]
 		}, true},
 		"an import": {func(c clusterapi.Cid) error {
 			return r.restorePin(clusterapi.PinCid(c))
 		}, true},
 		"only the cluster, for other holders,": {func(c clusterapi.Cid) error {
-			ctx := consensus.AsOperator(t.Context())
+			ctx := authz.AsOperator(t.Context())
 			entry, err := r.consensus.Local().Entry(ctx, c)
 			if err != nil {
 				return err
@@ -69,7 +70,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		if err := test.again(c); err != nil {
 			t.Fatalf("%s pins it again: %v", name, err)
 		}
-		if _, err := r.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+		if _, err := r.consensus.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 			pinset.SettleOp(c, 1<<20)); err != nil {
 			t.Fatal(err)
 		}

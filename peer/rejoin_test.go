@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/test/testkit"
@@ -62,7 +62,7 @@ func TestRemovedPeerWaits(t *testing.T) {
 		"with a damaged log": {true, damageLog},
 	} {
 		t.Run(name, func(t *testing.T) {
-			operator := consensus.AsOperator(t.Context())
+			operator := authz.AsOperator(t.Context())
 			options, _ := trio(t)
 			peers := startPeers(t, options)
 			oneCluster(t, peers...)

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -20,8 +21,8 @@ import (
 func TestRemovalsAreUndone(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), freePorts(t, 1)[0]))
 	r.awaitReady()
-	a, ctx := r.API(), consensus.AsOperator(t.Context())
-	alice := consensus.WithOwner(ctx, consensus.Owner{Name: "user alice", Confined: true})
+	a, ctx := r.API(), authz.AsOperator(t.Context())
+	alice := authz.WithOwner(ctx, authz.Owner{Name: "user alice", Confined: true})
 	var cids []clusterapi.Cid
 	for i := range 3 {
 		root, _ := r.addTree(fmt.Sprint("removed ", i))
@@ -81,10 +82,10 @@ func TestRemovalsAreUndone(t *testing.T) {
 
 // editsAddNoClaim checks that an administrator edits the owner's claim, and that others cannot.
 func editsAddNoClaim(t *testing.T, a API, c clusterapi.Cid) {
-	as := func(o consensus.Owner) context.Context { return consensus.WithOwner(t.Context(), o) }
-	ann := as(consensus.Owner{Name: "user ann", Confined: true, MaxPins: 5})
-	bob := as(consensus.Owner{Name: "user bob", Confined: true})
-	admin := as(consensus.Owner{Name: "user ada", MaxPins: 5})
+	as := func(o authz.Owner) context.Context { return authz.WithOwner(t.Context(), o) }
+	ann := as(authz.Owner{Name: "user ann", Confined: true, MaxPins: 5})
+	bob := as(authz.Owner{Name: "user bob", Confined: true})
+	admin := as(authz.Owner{Name: "user ada", MaxPins: 5})
 	if _, err := a.Pin(ann, c, clusterapi.PinOptions{Name: "hers"}); err != nil {
 		t.Fatal(err)
 	}

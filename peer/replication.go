@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
@@ -47,7 +48,7 @@ func (p *Peer) ChangeReplication(ctx context.Context, change api.ReplicationChan
 			return err
 		}
 	}
-	consensus.Describe(ctx, "set %s", describeChange(change))
+	authz.Describe(ctx, "set %s", describeChange(change))
 	return p.pinset.Policy.Change(ctx, copies, func(pace *replication.Pace) {
 		setFrom(&pace.Balance, change.Balance)
 		setFrom(&pace.BalanceRate, change.BalanceRate)
@@ -125,7 +126,7 @@ func (p *Peer) adoptCopiesTask() leadertask.Task {
 // adoptCopies applies a change of the number of copies in the members' settings to the cluster's
 // default. It logs whether the change was adopted or overruled.
 func (p *Peer) adoptCopies(ctx context.Context) error {
-	outcome, err := p.pinset.Policy.Adopt(consensus.AsOperator(ctx), p.members.CommonSetting)
+	outcome, err := p.pinset.Policy.Adopt(authz.AsOperator(ctx), p.members.CommonSetting)
 	if err != nil {
 		return err
 	}

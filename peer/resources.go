@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
@@ -29,7 +29,7 @@ func (p *Peer) registerResources(context.Context) error {
 // each kind. The operator's account is "". The caller's account, taken from ctx, must have no
 // quota.
 func (p *Peer) HandOver(ctx context.Context, from string,
-	to consensus.Owner) (map[string]int, error) {
+	to authz.Owner) (map[string]int, error) {
 	counts := make(map[string]int)
 	for _, r := range p.pinset.Resources.All() {
 		n, err := r.HandOver(ctx, from, to)
@@ -72,6 +72,6 @@ func (privateKeys) Needs(context.Context, pinset.Claim) error { return nil }
 
 func (privateKeys) Roots(context.Context, func(pins.Root) error) error { return nil }
 
-func (k privateKeys) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+func (k privateKeys) HandOver(ctx context.Context, from string, to authz.Owner) (int, error) {
 	return k.HandOverAll(ctx, from, to)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/relaytest"
 )
@@ -50,7 +50,7 @@ func (r *runningPeer) keepStreams(other *runningPeer) {
 		return len(conns) > 0
 	})
 	for range 10 {
-		if _, err := conns[0].NewStream(consensus.AsOperator(r.t.Context())); err != nil {
+		if _, err := conns[0].NewStream(authz.AsOperator(r.t.Context())); err != nil {
 			r.t.Fatal(err)
 		}
 	}
@@ -61,7 +61,7 @@ func (r *runningPeer) fetches(name string, from *runningPeer) {
 	r.t.Helper()
 	root := merkledag.NodeWithData([]byte(name))
 	testkit.Must(r.t, from.Node().DAG.Add(r.t.Context(), root))
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(r.t.Context()), waitTimeout)
 	defer cancel()
 	if _, err := r.Node().DAG.Get(ctx, root.Cid()); err != nil {
 		r.t.Errorf("fetch a block that is %s: %v", name, err)

@@ -13,7 +13,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -81,7 +81,7 @@ func (r *runningPeer) saved(ctx context.Context) (file []byte, summary backup.Su
 func TestInterruptedRestore(t *testing.T) {
 	t.Parallel()
 	const n = 1050 // several batches
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	lost, p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0")),
 		startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	lost.awaitReady()
@@ -130,7 +130,7 @@ func TestInterruptedRestore(t *testing.T) {
 // The plan names a key that differs from the backup, but not one that is only sealed anew.
 func TestPlanComparesKeysUnsealed(t *testing.T) {
 	const place = space.Key + "/site"
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
 	set := func(content string) {
@@ -152,7 +152,7 @@ func TestPlanComparesKeysUnsealed(t *testing.T) {
 // The repeat of an interrupted restore keeps the pins and the revocations since the interruption.
 func TestRepeatedRestoreKeepsChanges(t *testing.T) {
 	const n, revoked = 600, "access/token/0"
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	lost, p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0")),
 		startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	lost.awaitReady()

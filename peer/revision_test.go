@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -17,7 +18,7 @@ func TestConditionalChanges(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), addr))
 	r.awaitReady()
 	root, _ := r.addTree("conditional")
-	a, c, ctx := r.API(), clusterapi.NewCid(root.Cid()), consensus.AsOperator(t.Context())
+	a, c, ctx := r.API(), clusterapi.NewCid(root.Cid()), authz.AsOperator(t.Context())
 	if _, _, err := a.PinRevision(ctx, c); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the revision of no pin: %v", err)
 	}

@@ -8,7 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // Members tell each other their state. One that leaves gets no more pins.
@@ -28,8 +28,8 @@ func TestMembersTellHowTheyStand(t *testing.T) {
 	for _, p := range peers {
 		for _, name := range []string{"freespace", "pinqueue", "ping", "tag:zone"} {
 			eventually(t, p.opts.Name+" has "+name+" of both", func() bool {
-				return len(p.API().LatestMetrics(consensus.AsOperator(t.Context()), name)) == 2 &&
-					slices.Contains(p.API().MetricNames(consensus.AsOperator(t.Context())), name)
+				return len(p.API().LatestMetrics(authz.AsOperator(t.Context()), name)) == 2 &&
+					slices.Contains(p.API().MetricNames(authz.AsOperator(t.Context())), name)
 			})
 		}
 		if alerts := p.API().Alerts(); len(alerts) > 0 {
@@ -55,7 +55,7 @@ func TestPlaceOfAnUpload(t *testing.T) {
 		want      int
 		fails     bool
 	}{{0, 0, 1, false}, {-1, -1, 1, false}, {1, 1, 1, false}, {2, 3, 0, true}} {
-		holders, err := p.API().Place(consensus.AsOperator(t.Context()),
+		holders, err := p.API().Place(authz.AsOperator(t.Context()),
 			clusterapi.PinOptions{ReplicationFactorMin: c.low,
 				ReplicationFactorMax: c.high})
 		if len(holders) != c.want || (err != nil) != c.fails {

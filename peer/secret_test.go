@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -17,12 +17,12 @@ import (
 func TestClusterSecretChanges(t *testing.T) {
 	t.Parallel()
 	options, peers := startThree(t, t.TempDir(), freePorts(t, 3))
-	_, self, err := peers[0].Keys(consensus.AsOperator(t.Context()), false)
+	_, self, err := peers[0].Keys(authz.AsOperator(t.Context()), false)
 	testkit.Must(t, err)
 	peers[2].stop()
 	var made []byte
 	eventually(t, "the first peer has applied the records of all members", func() bool {
-		made, _, err = peers[0].API().RotateSecret(consensus.AsOperator(t.Context()), nil)
+		made, _, err = peers[0].API().RotateSecret(authz.AsOperator(t.Context()), nil)
 		return err == nil
 	})
 	peers[2] = startPeer(t, options[2]) // with the first secret
@@ -31,7 +31,7 @@ func TestClusterSecretChanges(t *testing.T) {
 		t.Helper()
 		for i, p := range peers {
 			eventually(t, what, func() bool { return bytes.Equal(p.secrets.Network.Current(), want) })
-			if _, got, err := p.Keys(consensus.AsOperator(t.Context()),
+			if _, got, err := p.Keys(authz.AsOperator(t.Context()),
 				false); err != nil || !got.Equals(key) {
 				t.Errorf("%s: peer %d lacks the key called self: %v", what, i, err)
 			}
@@ -44,7 +44,7 @@ func TestClusterSecretChanges(t *testing.T) {
 	peers[1] = startPeer(t, options[1])
 	peers[1].awaitReady()
 	wantSecret("all peers have the secret of the settings", options[1].Secret, self)
-	entries, err := peers[0].Audit().Entries(consensus.AsOperator(t.Context()),
+	entries, err := peers[0].Audit().Entries(authz.AsOperator(t.Context()),
 		api.AuditQuery{Limit: 10})
 	if err != nil || len(entries) != 1 || !strings.Contains(entries[0].What, "cluster.secret") ||
 		entries[0].Via != peers[1].ID().String() {

@@ -18,6 +18,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/shared/files"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -122,7 +123,7 @@ func (p *filePeer) putInto(ctx context.Context, root *mfs.Root, name string) err
 // shows reports whether the peer's applied tree has a file.
 func (p *filePeer) shows(name string) bool {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(p.t.Context()), waitTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(p.t.Context()), waitTimeout)
 	defer cancel()
 	root, release, err := p.Files().Read(ctx, false)
 	if err != nil {
@@ -162,7 +163,7 @@ func expectSame(t testing.TB, peers ...*filePeer) {
 	t.Helper()
 	var first cid.Cid
 	for i, p := range peers {
-		root, err := p.whole(consensus.AsOperator(t.Context()))
+		root, err := p.whole(authz.AsOperator(t.Context()))
 		if err != nil {
 			t.Fatalf("files of peer %d: %v", i, err)
 		}
@@ -191,7 +192,7 @@ func TestLeaderDiesInTheMiddleOfAChange(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			peers := startFilePeers(t)
 			leader, others := leads(t, peers)
-			ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
+			ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 			defer cancel()
 			for _, name := range []string{"acknowledged", "acknowledged too"} {
 				testkit.Must(t, leader.put(ctx, name))
@@ -236,7 +237,7 @@ func TestLeaderDiesAfterItsAnswer(t *testing.T) {
 	for n := range 2 {
 		leader, others := leads(t, peers)
 		name := fmt.Sprintf("file %d", n)
-		testkit.Must(t, leader.put(consensus.AsOperator(t.Context()), name))
+		testkit.Must(t, leader.put(authz.AsOperator(t.Context()), name))
 		leader.stop()
 		leads(t, others)
 		expectSame(t, others...)
@@ -259,7 +260,7 @@ func TestConcurrentWritersConflict(t *testing.T) {
 			for n := range rounds {
 				name := fmt.Sprintf("%d-%d", i, n)
 				for {
-					err := p.put(consensus.AsOperator(t.Context()), name)
+					err := p.put(authz.AsOperator(t.Context()), name)
 					if err == nil {
 						break
 					}
@@ -287,13 +288,13 @@ func TestMissingRootIsAnError(t *testing.T) {
 	t.Parallel()
 	p := newFilePeer(t, t.TempDir(), freePorts(t, 1)[0], nil)
 	p.awaitReady()
-	testkit.Must(t, p.put(consensus.AsOperator(t.Context()), "file"))
+	testkit.Must(t, p.put(authz.AsOperator(t.Context()), "file"))
 	root, err := p.Files().Root()
 	if err == nil {
 		err = p.Node().Blockstore.DeleteBlock(t.Context(), root)
 	}
 	testkit.Must(t, err)
-	_, release, err := p.Files().Read(consensus.AsOperator(t.Context()), false)
+	_, release, err := p.Files().Read(authz.AsOperator(t.Context()), false)
 	if err == nil {
 		release()
 	}

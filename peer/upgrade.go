@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/peer/pins"
@@ -14,7 +14,7 @@ import (
 
 // FinishUpgrade ends the period in which a rollback works, see [members.Membership.FinishUpgrade].
 func (p *Peer) FinishUpgrade(ctx context.Context) (api.Upgrade, error) {
-	consensus.Describe(ctx, "finish the upgrade to release %s", capability.CurrentRelease)
+	authz.Describe(ctx, "finish the upgrade to release %s", capability.CurrentRelease)
 	if err := p.members.FinishUpgrade(ctx); err != nil {
 		return api.Upgrade{}, err
 	}
@@ -47,7 +47,7 @@ func (p *Peer) finishUpgradeTask() leadertask.Task {
 func (p *Peer) repairOldData(ctx context.Context) error {
 	for _, r := range p.pinset.Resources.All() {
 		if repairer, ok := r.(pins.OldDataRepairer); ok {
-			if err := repairer.RepairOldData(consensus.AsOperator(ctx)); err != nil {
+			if err := repairer.RepairOldData(authz.AsOperator(ctx)); err != nil {
 				return fmt.Errorf("repair the %s of earlier releases: %w", r.Kind().Name, err)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/test"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -21,7 +21,7 @@ import (
 func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 	t.Parallel()
 	const week = 7 * 24 * time.Hour
-	p, ctx := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0")), consensus.AsOperator(t.Context())
+	p, ctx := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0")), authz.AsOperator(t.Context())
 	must := func(err error) {
 		t.Helper()
 		testkit.Must(t, err)

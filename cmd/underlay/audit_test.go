@@ -56,7 +56,7 @@ func auditExceptions() []auditException {
 
 const howToAudit = `%s needs the scope %s, but its changes are not in the audit log.
 Set Audited in its access.Row, and commit the change with the context of the request.
-Also set Frequent if clients send it in large numbers, and name the change with consensus.Describe.
+Also set Frequent if clients send it in large numbers, and name the change with authz.Describe.
 If it commits nothing, or only pins, add it to auditExceptions with the reason.`
 
 // Every route and command that needs more than the scope read is audited, or has a reason not to

@@ -12,7 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/peer/pins"
@@ -54,10 +54,10 @@ func TestContextWithoutOwnerIsRefused(t *testing.T) {
 	} {
 		for _, use := range kind.uses {
 			t.Run(kind.name+"/"+use.name, func(t *testing.T) {
-				if err := use.do(t.Context()); !errors.Is(err, consensus.ErrNoOwner) {
+				if err := use.do(t.Context()); !errors.Is(err, authz.ErrNoOwner) {
 					t.Errorf("without an owner: got %v, want ErrNoOwner", err)
 				}
-				if err := use.do(consensus.AsOperator(t.Context())); err != nil {
+				if err := use.do(authz.AsOperator(t.Context())); err != nil {
 					t.Errorf("as the operator: %v", err)
 				}
 			})
@@ -111,8 +111,8 @@ func usesOfRequests(d *daemon, c clusterapi.Cid) []resourceUse {
 		answer := w.Body.String()
 		switch {
 		case w.Code == http.StatusInternalServerError &&
-			strings.Contains(answer, consensus.ErrNoOwner.Error()):
-			return consensus.ErrNoOwner
+			strings.Contains(answer, authz.ErrNoOwner.Error()):
+			return authz.ErrNoOwner
 		case w.Code >= http.StatusMultipleChoices:
 			return errors.New(answer)
 		}
@@ -222,7 +222,7 @@ func usesOfCluster(d *daemon) []resourceUse {
 	}
 	for _, r := range p.Pinset().Resources.All() {
 		uses = append(uses, resourceUse{"hand over " + r.Kind().Name, func(ctx context.Context) error {
-			return errOf(r.HandOver(ctx, "user ann", consensus.Owner{Name: "user bob"}))
+			return errOf(r.HandOver(ctx, "user ann", authz.Owner{Name: "user bob"}))
 		}})
 	}
 	return uses

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/accounts/accountstest"
 	"github.com/underlay/underlay/proxy/access"
@@ -229,23 +229,23 @@ func thingsTable() string {
 	const own, other, operator = "the caller", "another account", ""
 	for _, thing := range []struct {
 		name   string
-		kind   consensus.ResourceKind
+		kind   authz.ResourceKind
 		owners []string
 	}{
-		{"pin", consensus.KindPin, []string{own, other, operator}},
-		{"claim, request", consensus.KindClaim, []string{own, other, operator, consensus.Anybody}},
-		{"key, name", consensus.KindKey, []string{own, other, operator}},
-		{"files", consensus.KindFile, []string{own, other, consensus.Anybody}},
-		{"event", consensus.KindEvent, []string{own, other, operator}},
+		{"pin", authz.KindPin, []string{own, other, operator}},
+		{"claim, request", authz.KindClaim, []string{own, other, operator, authz.Anybody}},
+		{"key, name", authz.KindKey, []string{own, other, operator}},
+		{"files", authz.KindFile, []string{own, other, authz.Anybody}},
+		{"event", authz.KindEvent, []string{own, other, operator}},
 	} {
 		for _, owner := range thing.owners {
 			table += "| " + thing.name + " | " + cmp.Or(owner, "the operator") + " |"
-			for _, who := range []consensus.Owner{{Name: own, Confined: true},
+			for _, who := range []authz.Owner{{Name: own, Confined: true},
 				{Name: own, Confined: true, Tenant: true}, {Name: own}} {
-				if who.May(consensus.See, thing.kind, owner) {
+				if who.May(authz.See, thing.kind, owner) {
 					table += " see"
 				}
-				if thing.kind != consensus.KindEvent && who.May(consensus.Change, thing.kind, owner) {
+				if thing.kind != authz.KindEvent && who.May(authz.Change, thing.kind, owner) {
 					table += ", change"
 				}
 				table += " |"

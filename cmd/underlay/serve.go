@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/cmd/underlay/meter"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/gateway/policy"
@@ -176,7 +177,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
 	d.meter.WatchMirrors(func() ([]api.Mirror, error) {
-		return d.mirrors.List(consensus.WithStale(consensus.AsOperator(ctx)))
+		return d.mirrors.List(consensus.WithStale(authz.AsOperator(ctx)))
 	})
 	d.meter.WatchTraffic(d.trafficVitals)
 	d.meter.WatchPurges(d.purgeHealth)

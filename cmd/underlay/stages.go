@@ -6,14 +6,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // serveInStages runs all functions until ctx ends or one fails. Then it first stops the functions
 // in clients, and afterwards those in background, which the last requests still need. Only
 // those in background act for the operator.
 func serveInStages(ctx context.Context, background, clients []task) error {
-	until, stop := context.WithCancel(consensus.AsOperator(context.WithoutCancel(ctx)))
+	until, stop := context.WithCancel(authz.AsOperator(context.WithoutCancel(ctx)))
 	defer stop()
 	all, ctx := errgroup.WithContext(ctx)
 	for _, f := range background {

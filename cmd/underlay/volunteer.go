@@ -16,7 +16,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/mirrors"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
@@ -64,7 +64,7 @@ func checkMirrorSettings(c config.Config) error {
 
 // serveVolunteer applies the settings to the mirror when the peer is ready, and after each reload.
 func (d *daemon) serveVolunteer(ctx context.Context) error {
-	ctx = consensus.AsOperator(ctx)
+	ctx = authz.AsOperator(ctx)
 	file := filepath.Join(d.conf.DataDir, volunteerFile)
 	stored, err := readVolunteerState(file)
 	if err != nil {

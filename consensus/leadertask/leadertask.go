@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -66,7 +67,7 @@ type State interface {
 
 // Serve runs tasks until ctx ends. They act for the operator.
 func Serve(ctx context.Context, s State, logger *slog.Logger, tasks ...Task) error {
-	g, ctx := errgroup.WithContext(consensus.AsOperator(ctx))
+	g, ctx := errgroup.WithContext(authz.AsOperator(ctx))
 	for _, d := range tasks {
 		g.Go(func() error { return (&runner{Task: d, state: s, logger: logger}).serve(ctx) })
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/loops"
@@ -36,7 +37,7 @@ func TestTable(t *testing.T) {
 		"sealed": {State: state, Prefix: "sealed/", Codec: form, Sealer: sealer},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx := consensus.AsOperator(t.Context())
+			ctx := authz.AsOperator(t.Context())
 			set := func(r records.Record[fruit]) error {
 				return records.Commit(ctx, state, table.Set(r))
 			}
@@ -97,7 +98,7 @@ func TestStoredForm(t *testing.T) {
 func TestFollow(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	table := records.Table[fruit]{State: state, Prefix: "fruit/", Codec: records.JSON[fruit](1)}
-	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 	seen := make(chan []string, 100)
 	failed, done := false, make(chan error, 1)
 	go func() {
@@ -139,12 +140,12 @@ func TestUnencodable(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	table := records.Table[time.Time]{State: state, Prefix: "at/", Codec: records.JSON[time.Time](0)}
 	now := time.Now()
-	err := records.Commit(consensus.AsOperator(t.Context()), state, table.Put("near", now),
+	err := records.Commit(authz.AsOperator(t.Context()), state, table.Put("near", now),
 		table.Set(records.Record[time.Time]{ID: "far", Value: now.AddDate(10_000, 0, 0)}))
 	if _, ok := errors.AsType[*json.MarshalerError](err); !ok {
 		t.Errorf("got %v, want the error of the codec", err)
 	}
-	if all, err := table.All(consensus.AsOperator(t.Context())); len(all) > 0 || err != nil {
+	if all, err := table.All(authz.AsOperator(t.Context())); len(all) > 0 || err != nil {
 		t.Errorf("stored %v, %v, want nothing", all, err)
 	}
 }

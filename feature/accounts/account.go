@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -31,7 +31,7 @@ type account struct {
 	Issuer      string `json:"issuer,omitempty"`
 	Incarnation string `json:"tenure,omitempty"` // see IncarnationOf
 	limits
-	id       string // the owner in claims on pins; [consensus.ByCluster] for the operator
+	id       string // the owner in claims on pins; [authz.ByCluster] for the operator
 	revision uint64 // the revision at which the quota was stored
 	// stored is false if the account has no record, and is known only because credentials refer to it.
 	stored bool
@@ -129,7 +129,7 @@ func (e *edit) store(c *credential, w api.GrantRequest, now time.Time) error {
 	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
 		return err
 	}
-	if next.id == consensus.ByCluster && next.limits != (limits{}) {
+	if next.id == authz.ByCluster && next.limits != (limits{}) {
 		return invalid("max_pins, max_bytes: the operator has no quota")
 	}
 	e.storeAccount(old, &next)
@@ -141,7 +141,7 @@ func (e *edit) store(c *credential, w api.GrantRequest, now time.Time) error {
 // storeAccount stores an account. It copies a changed quota to the account's credential records,
 // because resolve takes the quota from the most recently written record.
 func (e *edit) storeAccount(old, next *account) {
-	if next.id != consensus.ByCluster { // the operator's account has no record
+	if next.id != authz.ByCluster { // the operator's account has no record
 		e.put(accountKeys+next.id, next)
 	}
 	if next.limits == old.limits {
@@ -208,10 +208,10 @@ type limits struct {
 }
 
 // owner returns the account of the credential.
-func (c *credential) owner() consensus.Owner {
-	o := consensus.Owner{Name: c.Account, Confined: !c.Scopes.Allows(access.Admin), MaxPins: c.MaxPins,
+func (c *credential) owner() authz.Owner {
+	o := authz.Owner{Name: c.Account, Confined: !c.Scopes.Allows(access.Admin), MaxPins: c.MaxPins,
 		MaxBytes: c.MaxBytes, Publishes: c.Publishes}
-	if o.Name == consensus.ByCluster {
+	if o.Name == authz.ByCluster {
 		o.Name = ""
 	}
 	return o

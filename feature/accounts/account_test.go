@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/restore"
@@ -28,7 +28,7 @@ func TestCredentialsActForAccounts(t *testing.T) {
 	second := r[1].grant("tokens", `{"name": "ci 2", "for": "ci", "scopes": ["add", "pin"]}`)
 	r[0].grant("users", `{"name": "ann", "for": "ci", "password": "correct horse", "scopes": ["pin"]}`)
 	account := "token " + first.ID
-	want := consensus.Owner{Name: account, Confined: true, MaxPins: 3}
+	want := authz.Owner{Name: account, Confined: true, MaxPins: 3}
 	for _, credential := range []string{first.Token, second.Token, "ann:correct horse"} {
 		if got := ownerBehind(r[1], credential); got != want {
 			t.Errorf("a credential for ci acts for %+v, want %+v", got, want)
@@ -75,7 +75,7 @@ func TestEqualNamesAreNotOneAccount(t *testing.T) {
 		t.Errorf("a new account: %s, then %s", made.Account, again.Account)
 	}
 	operator := r.grant("tokens", `{"name": "ops", "for": "cluster", "scopes": ["pin"]}`)
-	if got := ownerBehind(r, operator.Token); got != (consensus.Owner{Confined: true}) {
+	if got := ownerBehind(r, operator.Token); got != (authz.Owner{Confined: true}) {
 		t.Errorf("a token for the cluster acts for %+v", got)
 	}
 	r.want(400, "PUT", "/access/tokens/"+operator.ID, adminToken, `{"max_pins": 1}`)
@@ -114,7 +114,7 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 		testkit.Must(t, err)
 		data := fmt.Appendf(nil, `{"version":1,"name":"ci","scopes":["pin"],"hash":%s,"max_pins":%d}`,
 			hash, limit)
-		err = records.Commit(consensus.AsOperator(t.Context()), r.values,
+		err = records.Commit(authz.AsOperator(t.Context()), r.values,
 			pinset.SetValueOp(tokenKeys+made.ID, data),
 			pinset.SetValueOp(changeKey, nil))
 		testkit.Must(t, err)
@@ -128,7 +128,7 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 	if got := owner(made.Token); got != "token "+made.ID+"5" {
 		t.Errorf("after a change by an earlier release: %s", got)
 	}
-	testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), r.values,
+	testkit.Must(t, records.Commit(authz.AsOperator(t.Context()), r.values,
 		pinset.DelValueOp(accountKeys+made.Account)))
 	store(6)
 	r.want(204, "DELETE", "/access/tokens/"+made.ID, adminToken, "")

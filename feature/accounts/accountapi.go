@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -79,7 +80,7 @@ func (g *Guard) changeAccount(r *http.Request, w api.AccountRequest) (any, error
 		if err != nil {
 			return err
 		}
-		consensus.Describe(r.Context(), "change the account %q (%s): name %q, max_pins %d, max_bytes %d",
+		authz.Describe(r.Context(), "change the account %q (%s): name %q, max_pins %d, max_bytes %d",
 			old.Name, old.id, next.Name, next.MaxPins, next.MaxBytes)
 		e.storeAccount(old, &next)
 		return nil
@@ -100,7 +101,7 @@ func (s *snapshot) changedAccount(old *account, w api.AccountRequest) (account, 
 	switch {
 	case s.accounts[old.id] == nil:
 		return next, noAccount(old.id)
-	case old.id == consensus.ByCluster:
+	case old.id == authz.ByCluster:
 		return next, invalid("the operator's account has no other name or quota")
 	case w.Name != "" && w.Name != old.Name:
 		if other, err := s.knownAccount(w.Name); other != nil || err != nil {
@@ -121,12 +122,12 @@ func (g *Guard) give(r *http.Request, w api.GiveRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	given := api.Given{From: cmp.Or(from, consensus.ByCluster),
-		To: cmp.Or(to.Name, consensus.ByCluster)}
-	consensus.Describe(r.Context(), "give all things of %s to %s", cmp.Or(from, api.OperatorName),
+	given := api.Given{From: cmp.Or(from, authz.ByCluster),
+		To: cmp.Or(to.Name, authz.ByCluster)}
+	authz.Describe(r.Context(), "give all things of %s to %s", cmp.Or(from, api.OperatorName),
 		cmp.Or(to.Name, api.OperatorName))
 	// The transfer runs with an owner that has no limits, so the caller's own quota cannot block it.
-	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
+	ctx := authz.WithOwner(r.Context(), authz.Owner{Name: authz.OwnerOf(r.Context()).Name})
 	if err := records.Commit(ctx, g.registry.values, consensus.NoOp()); err != nil {
 		return nil, err
 	}
@@ -139,7 +140,7 @@ func (g *Guard) give(r *http.Request, w api.GiveRequest) (any, error) {
 
 // transferAccounts looks up the giving and the receiving account of a hand-over.
 func (g *Guard) transferAccounts(ctx context.Context, giver,
-	receiver string) (from string, to consensus.Owner, err error) {
+	receiver string) (from string, to authz.Owner, err error) {
 	if receiver == "" {
 		return "", to, invalid("to: must name an account")
 	}
@@ -156,7 +157,7 @@ func (g *Guard) transferAccounts(ctx context.Context, giver,
 		return "", to, noAccount(receiver)
 	case old.id == next.id:
 		return "", to, invalid("to: must be another account")
-	case old.id != consensus.ByCluster:
+	case old.id != authz.ByCluster:
 		from = old.id
 	}
 	actors, _ := b.mergedCredentials(g.now())
@@ -175,19 +176,19 @@ func (g *Guard) AccountName(id string) string {
 
 // OwnerNamed returns the account with a name or ID, with its quota. If none or several match, the
 // error has an HTTP status.
-func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Owner, error) {
+func OwnerNamed(ctx context.Context, s records.State, name string) (authz.Owner, error) {
 	values, err := s.Values(ctx, prefix)
 	if err != nil {
-		return consensus.Owner{}, fmt.Errorf("look up the account %s: %w", name, err)
+		return authz.Owner{}, fmt.Errorf("look up the account %s: %w", name, err)
 	}
 	// Unreadable records are ignored here, because Registry.read already logs them.
 	b, _ := newSnapshot(values)
 	a, err := b.knownAccount(name)
 	if err != nil {
-		return consensus.Owner{}, err
+		return authz.Owner{}, err
 	}
 	if a == nil || b.accounts[a.id] == nil {
-		return consensus.Owner{}, invalid("there is no account %q", name)
+		return authz.Owner{}, invalid("there is no account %q", name)
 	}
 	return (&credential{Account: a.id, limits: a.limits}).owner(), nil
 }
@@ -195,10 +196,10 @@ func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Ow
 // HasAccount reports whether an account has this ID.
 func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
 
-// Owner returns the account with an ID as a consensus.Owner, which has the account's quota and may
+// Owner returns the account with an ID as a authz.Owner, which has the account's quota and may
 // change only its own resources.
-func (g *Guard) Owner(id string) consensus.Owner {
-	o := consensus.Owner{Name: id, Confined: true, Tenant: g.registry.hasTenants()}
+func (g *Guard) Owner(id string) authz.Owner {
+	o := authz.Owner{Name: id, Confined: true, Tenant: g.registry.hasTenants()}
 	if a := g.registry.cached().accounts[id]; a != nil {
 		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
 	}

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // Bad requests about accounts change nothing.
 func TestAccountsAPI(t *testing.T) {
 	var given []string
 	r := newRigs(t, 1, nil)[0]
-	r.guard.handOver = func(_ context.Context, from string, to consensus.Owner) (map[string]int,
+	r.guard.handOver = func(_ context.Context, from string, to authz.Owner) (map[string]int,
 		error) {
 		given = append(given, fmt.Sprintf("%q with %d", from, to.MaxPins))
 		return map[string]int{"pins": 1}, nil

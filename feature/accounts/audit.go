@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -17,29 +17,29 @@ func (g *Guard) callerContext(r *http.Request, who Identity, row access.Row) con
 	who.person = g.registry.cached().personFor(who)
 	owner := who.Owner()
 	owner.Tenant = owner.Confined && g.registry.hasTenants()
-	request.SetAccount(r.Context(), cmp.Or(owner.Name, consensus.ByCluster))
-	action := &consensus.Action{Source: SourceOf(r, who.String()), Frequent: row.Frequent}
+	request.SetAccount(r.Context(), cmp.Or(owner.Name, authz.ByCluster))
+	action := &authz.Action{Source: SourceOf(r, who.String()), Frequent: row.Frequent}
 	action.Via = g.registry.peers.ID()
 	if row.Audited {
 		action.What = describe(r)
 	}
-	ctx := consensus.WithOwner(access.WithCaller(r.Context(), who), owner)
-	return consensus.WithAction(consensus.WithActor(ctx, owner.Name), action)
+	ctx := authz.WithOwner(access.WithCaller(r.Context(), who), owner)
+	return authz.WithAction(authz.WithActor(ctx, owner.Name), action)
 }
 
 // SourceOf returns the origin of a request that this peer has received, for the audit log.
-func SourceOf(r *http.Request, credential string) consensus.Source {
+func SourceOf(r *http.Request, credential string) authz.Source {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
 		host = r.RemoteAddr
 	}
-	return consensus.Source{Credential: credential, From: host}
+	return authz.Source{Credential: credential, From: host}
 }
 
 // auditAsSignIn returns a request whose next commit is audited as a sign-in.
 func (g *Guard) auditAsSignIn(r *http.Request, who Identity) *http.Request {
 	ctx := g.callerContext(r, who, access.Row{Audited: true})
-	consensus.Describe(ctx, "sign in")
+	authz.Describe(ctx, "sign in")
 	return r.WithContext(ctx)
 }
 

@@ -3,14 +3,14 @@ package accounts
 import (
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // mustChange commits a change through a peer.
 func (r *rig) mustChange(decide func(*edit)) {
 	r.t.Helper()
-	err := r.registry.change(consensus.AsOperator(r.t.Context()), func(e *edit) error {
+	err := r.registry.change(authz.AsOperator(r.t.Context()), func(e *edit) error {
 		decide(e)
 		return nil
 	})

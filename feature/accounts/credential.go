@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -99,7 +99,7 @@ type snapshot struct {
 // cannot read. Such a credential is never valid, but it still counts as existing.
 func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 	s := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
-		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
+		authz.ByCluster: {Name: authz.ByCluster, id: authz.ByCluster, stored: true},
 	}}
 	s.unreadable = make(map[string]bool)
 	s.gatewayKeys, s.gatewayNames = make(map[string]gatewayKey), make(map[[sha256.Size]byte]string)

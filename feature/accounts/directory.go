@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -17,10 +18,10 @@ import (
 
 // directory lists the IDs and names of the accounts, sorted by name. A tenant sees only itself.
 func (g *Guard) directory(r *http.Request) (any, error) {
-	who := consensus.OwnerOf(r.Context())
+	who := authz.OwnerOf(r.Context())
 	list := []api.AccountName{}
 	for _, a := range g.registry.cached().accountsWhere(func(a *account) bool {
-		return !who.Tenant || a.id == cmp.Or(who.Name, consensus.ByCluster)
+		return !who.Tenant || a.id == cmp.Or(who.Name, authz.ByCluster)
 	}) {
 		list = append(list, api.AccountName{ID: a.id, Name: a.Name})
 	}

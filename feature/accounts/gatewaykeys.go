@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
@@ -123,7 +123,7 @@ func (g *Guard) makeGatewayKey(r *http.Request, w api.GatewayKeyRequest) (any, e
 	secret := gatewayKeyPrefix + randomHex(gatewayKeyBytes)
 	k := gatewayKey{Name: w.Name, Hash: hashSecret(secret), Parent: noParent,
 		Created: g.now().UTC().Truncate(time.Millisecond), CreatedBy: IdentityOf(r.Context()).String()}
-	consensus.Describe(r.Context(), "create gateway key %q", k.Name)
+	authz.Describe(r.Context(), "create gateway key %q", k.Name)
 	err := g.registry.change(r.Context(), func(e *edit) error {
 		switch {
 		case e.gatewayKeys[k.Name].valid() || e.unreadable[gatewayKeys+k.Name]:
@@ -156,10 +156,10 @@ func (g *Guard) revokeGatewayKey(r *http.Request) (any, error) {
 		if absent = !e.gatewayKeys[name].valid() && !e.unreadable[key]; absent {
 			// An earlier request may have revoked the key and lost its response. Commit an empty change
 			// anyway, to wait until all peers have applied that revocation.
-			consensus.Describe(r.Context(), "revoke nothing: there is no such gateway key")
+			authz.Describe(r.Context(), "revoke nothing: there is no such gateway key")
 			return nil
 		}
-		consensus.Describe(r.Context(), "revoke gateway key %q", name)
+		authz.Describe(r.Context(), "revoke gateway key %q", name)
 		e.delete(key) // a full disk accepts a commit with a deletion
 		e.put(key, gatewayKey{Name: name, Parent: noParent})
 		if revoked := e.gatewayKeysWhere(false); len(revoked) >= maxGatewayKeys {

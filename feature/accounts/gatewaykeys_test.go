@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/restore"
@@ -112,7 +112,7 @@ func TestGatewayKeysAndTheirRevocationsAreBounded(t *testing.T) {
 		e.put(gatewayKeys+"valid"+name, gatewayKey{Hash: hashSecret(name)})
 		e.put(gatewayKeys+"revoked"+name, gatewayKey{})
 	}
-	testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), r.values, e.ops...))
+	testkit.Must(t, records.Commit(authz.AsOperator(t.Context()), r.values, e.ops...))
 	r.want(http.StatusInsufficientStorage, "POST", gatewayKeysPath, "", `{"name":"shop"}`)
 	r.want(http.StatusNoContent, "DELETE", gatewayKeysPath+"/valid0000", "", "")
 	r.gatewayKey("", "shop")

@@ -13,7 +13,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -74,7 +74,7 @@ type Guard struct {
 	servesPages func(host string) bool // may be nil
 
 	// handOver transfers all resources of one account to another, see peer.Peer.HandOver.
-	handOver func(ctx context.Context, from string, to consensus.Owner) (map[string]int, error)
+	handOver func(ctx context.Context, from string, to authz.Owner) (map[string]int, error)
 }
 
 // New returns a guard for the credentials in a registry. Until UseRoutes is called, the guard knows

@@ -18,7 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
@@ -92,7 +92,7 @@ func newGuard(t testing.TB, registry *Registry, o Options) *Guard {
 
 // serve runs the registry until the test ends.
 func (r *rig) serve() {
-	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(context.Background()))
 	done := make(chan error, 1)
 	go func() { done <- r.registry.Serve(ctx) }()
 	r.t.Cleanup(func() {

@@ -8,7 +8,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -56,9 +56,9 @@ func identityOf(c *credential) Identity {
 }
 
 // Owner returns the caller's account. A caller without a stored credential acts for the operator.
-func (i Identity) Owner() consensus.Owner {
+func (i Identity) Owner() authz.Owner {
 	if i.credential == nil {
-		return consensus.Owner{Confined: i.kubo != nil}
+		return authz.Owner{Confined: i.kubo != nil}
 	}
 	return i.credential.owner()
 }

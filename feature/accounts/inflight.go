@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -50,7 +50,7 @@ func (f *inFlight) mayContinue(s *snapshot, now time.Time) bool {
 func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 	endless bool) (_ context.Context, end func() (cut bool)) {
 	return r.track(ctx, &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless,
-		seesAll: !consensus.OwnerOf(ctx).Tenant})
+		seesAll: !authz.OwnerOf(ctx).Tenant})
 }
 
 // track registers a running request, with or without a credential. Its results are described at

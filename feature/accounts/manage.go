@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -68,7 +68,7 @@ func (g *Guard) add(ctx context.Context, c *credential, w api.GrantRequest) (api
 	if err := c.apply(w, g.now(), g.passwords); err != nil {
 		return api.Grant{}, err
 	}
-	consensus.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
+	authz.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
 		c.s3Options)
 	err := g.registry.change(ctx, func(e *edit) error {
 		settings := g.settings.Load()
@@ -96,7 +96,7 @@ func (g *Guard) issue(r *http.Request) (any, error) {
 		return nil, refuse(http.StatusForbidden, "only users and holders of a token can get "+
 			"a token; this is %s", who)
 	}
-	consensus.Describe(r.Context(), "issue a short-lived token")
+	authz.Describe(r.Context(), "issue a short-lived token")
 	secret, err := g.issueToken(r, who.credential, issuedLifetime)
 	return map[string]string{"token": secret}, err
 }
@@ -170,7 +170,7 @@ func (g *Guard) update(r *http.Request, key string,
 			return err
 		}
 		changed = &next
-		consensus.Describe(r.Context(), "change %s %q: %s%s, for %s, new password: %t", old, old.Name,
+		authz.Describe(r.Context(), "change %s %q: %s%s, for %s, new password: %t", old, old.Name,
 			next.Scopes, next.s3Options, cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.canReplaceAdmin(old, g.now()) {
 			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
@@ -187,7 +187,7 @@ func (coll collection) remove(r *http.Request) (any, error) {
 	err := coll.registry.change(r.Context(), func(e *edit) error {
 		c := e.byKey[key]
 		if e.unreadable[key] {
-			consensus.Describe(r.Context(), "revoke the unreadable %s", &credential{key: key})
+			authz.Describe(r.Context(), "revoke the unreadable %s", &credential{key: key})
 			e.delete(key)
 			return nil
 		}
@@ -195,10 +195,10 @@ func (coll collection) remove(r *http.Request) (any, error) {
 		if absent {
 			// An earlier request may have removed the credential and lost its response. Commit an empty
 			// change anyway, to wait until all peers have applied that removal.
-			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
+			authz.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
 			return coll.refuseName(e.snapshot, r.PathValue("id"))
 		}
-		consensus.Describe(r.Context(), "revoke %s", c)
+		authz.Describe(r.Context(), "revoke %s", c)
 		if err := coll.checkLastAdmin(e.snapshot, c, r); err != nil {
 			return err
 		}

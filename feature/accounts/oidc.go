@@ -14,7 +14,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -130,7 +130,7 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, set *http.Cookie, err
 	}
 	// The caller is not authenticated yet, so the change runs as the operator, who has delegated
 	// admission to the provider.
-	ctx := consensus.AsOperator(r.Context())
+	ctx := authz.AsOperator(r.Context())
 	if who.scopes == 0 {
 		return "", nil, g.refusePerson(ctx, who, g.provider.noGroup(who, sent, l))
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -88,8 +88,8 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 // the refusal. It keeps the person's credential without scopes, because a cluster without any
 // credential may be open to everybody.
 func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) error {
-	action := new(consensus.Action)
-	err := g.registry.change(consensus.WithAction(ctx, action), func(e *edit) error {
+	action := new(authz.Action)
+	err := g.registry.change(authz.WithAction(ctx, action), func(e *edit) error {
 		old := e.byKey[personKeys+e.personID(who)]
 		if old == nil || old.Scopes == 0 {
 			return refused
@@ -126,9 +126,9 @@ func (r *Registry) assignIssuer(ctx context.Context) error {
 	if issuer == nil || *issuer == "" || len(r.cached().withoutIssuer()) == 0 {
 		return nil
 	}
-	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings},
+	action := &authz.Action{Source: authz.Source{Credential: KindSettings},
 		What: "assign the accounts of people to the issuer " + *issuer}
-	err := r.change(consensus.WithAction(ctx, action), func(e *edit) error {
+	err := r.change(authz.WithAction(ctx, action), func(e *edit) error {
 		unbound := e.withoutIssuer()
 		if len(unbound) == 0 {
 			return errAllHaveIssuer

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit"
@@ -129,7 +129,7 @@ func TestSubjectsOfSeveralIssuers(t *testing.T) {
 // storeRaw commits records, which are JSON objects by key.
 func (r *rig) storeRaw(records map[string]string) {
 	r.t.Helper()
-	if err := r.registry.change(consensus.AsOperator(r.t.Context()), func(e *edit) error {
+	if err := r.registry.change(authz.AsOperator(r.t.Context()), func(e *edit) error {
 		for key, text := range records {
 			e.put(key, json.RawMessage(text))
 		}
@@ -152,7 +152,7 @@ func (r *rig) awaitValue(key, text string) {
 func TestUnreadableRecordsAreTaken(t *testing.T) {
 	p, r := newIDP(t), newRigs(t, 1, nil)[0]
 	_, admin := r.token("", `"admin"`)
-	if err := r.registry.change(consensus.AsOperator(t.Context()), func(e *edit) error {
+	if err := r.registry.change(authz.AsOperator(t.Context()), func(e *edit) error {
 		for _, key := range []string{accountKeys + "oidc 7", personKeys + "8", userKeys + "ann",
 			accountKeys + "user ben"} {
 			e.ops = append(e.ops, pinset.SetValueOp(key, []byte("\xffof a later release")))

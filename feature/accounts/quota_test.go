@@ -10,14 +10,15 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // ownerBehind returns the account of a request that passed the guard.
-func ownerBehind(r *rig, credential string) (owner consensus.Owner) {
+func ownerBehind(r *rig, credential string) (owner authz.Owner) {
 	handler := r.guard.Wrap(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
-		owner = consensus.OwnerOf(req.Context())
+		owner = authz.OwnerOf(req.Context())
 	}), Private)
 	handler.ServeHTTP(httptest.NewRecorder(), r.request("POST", "/pins/x", credential, ""))
 	return owner
@@ -34,14 +35,14 @@ func TestRequestsActForTheirCredential(t *testing.T) {
 	r[1].decode(r[1].want(200, "POST", "/token", "alice:correct horse", ""), &child)
 	for _, c := range []struct {
 		name, credential string
-		want             consensus.Owner
+		want             authz.Owner
 	}{
-		{"token", token, consensus.Owner{Name: "token " + id, Confined: true, MaxPins: 3,
+		{"token", token, authz.Owner{Name: "token " + id, Confined: true, MaxPins: 3,
 			MaxBytes: 4000}},
-		{"user", "alice:correct horse", consensus.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
-		{"token of a user", child.Token, consensus.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
-		{"token without a quota", free, consensus.Owner{Name: "token " + freeID, Confined: true}},
-		{"administrator", adminToken, consensus.Owner{}},
+		{"user", "alice:correct horse", authz.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
+		{"token of a user", child.Token, authz.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
+		{"token without a quota", free, authz.Owner{Name: "token " + freeID, Confined: true}},
+		{"administrator", adminToken, authz.Owner{}},
 	} {
 		if got := ownerBehind(r[1], c.credential); got != c.want {
 			t.Errorf("%s acts for %+v, want %+v", c.name, got, c.want)
@@ -49,11 +50,11 @@ func TestRequestsActForTheirCredential(t *testing.T) {
 	}
 	r[1].want(200, "PUT", "/access/users/alice", adminToken, `{"max_bytes": 7, "max_pins": null}`)
 	r[1].want(200, "PUT", "/access/tokens/"+id, adminToken, `{"max_pins": 1, "max_bytes": null}`)
-	if got := ownerBehind(r[0], child.Token); got != (consensus.Owner{Name: "user alice",
+	if got := ownerBehind(r[0], child.Token); got != (authz.Owner{Name: "user alice",
 		Confined: true, MaxBytes: 7}) {
 		t.Errorf("after a change, pins count for %+v", got)
 	}
-	if got := ownerBehind(r[0], token); got != (consensus.Owner{Name: "token " + id, Confined: true,
+	if got := ownerBehind(r[0], token); got != (authz.Owner{Name: "token " + id, Confined: true,
 		MaxPins: 1}) {
 		t.Errorf("after a change, pins count for %+v", got)
 	}
@@ -71,7 +72,7 @@ func TestUsageIsShown(t *testing.T) {
 	testkit.Must(t, err)
 	pin := pinset.PinOp(clusterapi.PinCid(clusterapi.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
 		MaxPins: 3, Bytes: 12, Known: true})
-	if done, err := r[0].values.Commit(consensus.AsOperator(t.Context()),
+	if done, err := r[0].values.Commit(authz.AsOperator(t.Context()),
 		consensus.CommitOptions{Atomic: true},
 		pin); err != nil || done.Errs[0] != nil {
 		t.Fatal(err, done.Errs)

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -130,7 +130,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	for key, data := range map[string]string{tokenKeys + "a": "{",
 		tokenKeys + "b": `{"version": 2}`} {
 		op := pinset.SetValueOp(key, []byte(data))
-		testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), r.values, op))
+		testkit.Must(t, records.Commit(authz.AsOperator(t.Context()), r.values, op))
 	}
 	if _, err := r.registry.refresh(t.Context()); err != nil {
 		t.Fatal(err)

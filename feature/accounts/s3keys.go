@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -33,7 +33,7 @@ type S3 struct {
 // S3Key is a valid key of the S3 API.
 type S3Key struct {
 	ID, Secret      string
-	Owner           consensus.Owner
+	Owner           authz.Owner
 	Bucket          string // the only bucket that the key may use; empty: any
 	Writes, Creates bool   // whether the key may write objects, and create buckets
 	// Kind is the kind of the buckets that the key creates. Empty means the cluster's default.
@@ -69,7 +69,7 @@ func NewS3KeyPair() (id, secret string) {
 func (g *Guard) makeS3Key(r *http.Request, w api.S3KeyRequest) (any, error) {
 	if w.ID == "" && w.Secret == "" {
 		w.ID, w.Secret = NewS3KeyPair()
-		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
+		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, authz.ByCluster)
 	}
 	c, s3 := g.newCredential(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3
 	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNameChars)); err != nil {
@@ -84,7 +84,7 @@ func (g *Guard) makeS3Key(r *http.Request, w api.S3KeyRequest) (any, error) {
 
 func checkS3Key(w api.S3KeyRequest) error {
 	switch {
-	case !isName(w.ID, "._-") || w.ID == consensus.ByCluster ||
+	case !isName(w.ID, "._-") || w.ID == authz.ByCluster ||
 		strings.HasPrefix(w.ID, "ASIA"):
 		return invalid("id: must be 1 to 64 letters, digits and . _ -, and neither be cluster nor " +
 			"begin with ASIA, as temporary keys do")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
@@ -77,7 +78,7 @@ func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error
 // browser's session cookie.
 func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
 	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
-		consensus.Describe(r.Context(), "sign out")
+		authz.Describe(r.Context(), "sign out")
 		err := g.registry.change(r.Context(), func(e *edit) error {
 			if e.byKey[who.credential.key] != nil {
 				e.delete(who.credential.key)

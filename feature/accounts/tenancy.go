@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/loops"
@@ -67,8 +67,8 @@ func (r *Registry) shareTenants(ctx context.Context) error {
 		return nil
 	}
 	what := fmt.Sprintf("access.tenants: %t", wanted)
-	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
-	err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
+	action := &authz.Action{Source: authz.Source{Credential: KindSettings}, What: what}
+	err := r.changeTenancy(authz.WithAction(ctx, action), func(t *tenancy) error {
 		t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self })
 		if wanted {
 			t.Peers = append(t.Peers, self)
@@ -139,7 +139,7 @@ func (g *Guard) setTenants(r *http.Request, w tenantsRequest) (any, error) {
 	if w.On == nil {
 		return nil, invalid("on: must be true or false")
 	}
-	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
+	authz.Describe(r.Context(), "keep tenants apart: %t", *w.On)
 	err := g.registry.changeTenancy(r.Context(), func(t *tenancy) error {
 		t.ByAdmin = *w.On
 		if !t.ByAdmin && (t.on() || g.registry.wantsTenants.Load()) {

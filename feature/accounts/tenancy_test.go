@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -44,7 +44,7 @@ func TestStreamsEndWithTenants(t *testing.T) {
 	r := newRigs(t, 1, nil)[0]
 	_, admin := r.token("", `"admin"`)
 	id, _ := r.token(admin, `"read"`)
-	ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token " + id, Confined: true})
+	ctx := authz.WithOwner(t.Context(), authz.Owner{Name: "token " + id, Confined: true})
 	_, end := r.registry.begin(ctx, r.registry.cached().find(tokenKeys+id), access.Read, true)
 	r.want(http.StatusOK, "PUT", "/access/tenants", admin, `{"on": true}`)
 	if !end() {

@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/syncs"
@@ -36,7 +37,7 @@ type fallbackSource struct {
 }
 
 func newFallbackSource(b *Backups) *fallbackSource {
-	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(context.Background()))
 	return &fallbackSource{b: b, ctx: ctx, cancel: cancel}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/folder"
 )
@@ -18,8 +18,8 @@ type job struct {
 	jobRequest
 	Scheduled bool `json:"scheduled,omitempty"`
 	// Starter and Source are the account and the origin of the job's request, for the audit log.
-	Starter string           `json:"starter,omitempty"`
-	Source  consensus.Source `json:"source,omitzero"`
+	Starter string       `json:"starter,omitempty"`
+	Source  authz.Source `json:"source,omitzero"`
 
 	Place    string `json:"place"`
 	Peer     string `json:"peer"`
@@ -92,11 +92,11 @@ type restoreResult struct {
 // newJob returns the job for a request of the caller in ctx.
 func newJob(ctx context.Context, r api.BackupRequest) *job {
 	j := &job{ID: strings.ToLower(rand.Text()[:12]), State: api.JobRunning,
-		Starter: consensus.OwnerOf(ctx).Name,
+		Starter: authz.OwnerOf(ctx).Name,
 		jobRequest: jobRequest{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
 			DryRun: r.DryRun, IDPrefix: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
 			Only: restorePart(r.Only), Unverified: r.Unverified, Purge: r.Purge}}
-	if a := consensus.ActionOf(ctx); a != nil {
+	if a := authz.ActionOf(ctx); a != nil {
 		j.Source = a.Source
 	}
 	return j

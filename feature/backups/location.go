@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
@@ -148,7 +149,7 @@ func (b *Backups) commitListing(ctx context.Context, before ledger, place string
 	if before.running() || reflect.DeepEqual(before, after) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsSideEffect(ctx), link.CallTimeout)
+	ctx, cancel := context.WithTimeout(authz.AsSideEffect(ctx), link.CallTimeout)
 	defer cancel()
 	err := b.change(ctx, func(r *backupState) error {
 		if !reflect.DeepEqual(r.Job, before.Job) {

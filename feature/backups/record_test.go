@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -12,7 +13,7 @@ import (
 
 // A change of one record fails if the other one has changed since its decision.
 func TestChangesRace(t *testing.T) {
-	state, ctx := peertest.Start(t, nil).Replicated(), consensus.AsOperator(t.Context())
+	state, ctx := peertest.Start(t, nil).Replicated(), authz.AsOperator(t.Context())
 	b := &Backups{state: state, ledger: records.NewTable[ledger](state, "backup/"),
 		sources: records.NewTable[sourceList](state, "backup/")}
 	edits := map[string]func(*backupState) error{

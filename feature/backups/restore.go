@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
@@ -114,8 +114,8 @@ func (r *run) partial() bool { return r.job.PinsOnly || r.job.Only != restorePar
 // asStarter returns the context in which the audit log attributes a restore's changes to the
 // account that started it.
 func (j *job) asStarter(ctx context.Context) context.Context {
-	return consensus.WithAction(consensus.WithActor(ctx, j.Starter),
-		&consensus.Action{Source: j.Source})
+	return authz.WithAction(authz.WithActor(ctx, j.Starter),
+		&authz.Action{Source: j.Source})
 }
 
 // begin commits the snapshot as a source before any pin is restored, so that the holders find its
@@ -224,7 +224,7 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 	if err := repo.CheckRoots(ctx, earlier.Snapshot.ID); err != nil {
 		return explain(seen.Place, err)
 	}
-	consensus.Describe(ctx, "resume the restore at %s", earlier.Place)
+	authz.Describe(ctx, "resume the restore at %s", earlier.Place)
 	return b.change(ctx, func(r *backupState) error {
 		r.renewKey(earlier.Place, at)
 		if j := r.jobByID(earlier.ID); j != nil {

@@ -12,7 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/link"
@@ -81,7 +81,7 @@ func (b *Backups) underReplicatedPin(ctx context.Context, id string) (text strin
 	if err != nil || s == nil {
 		return "", err
 	}
-	err = s.withReader(consensus.AsOperator(ctx), func(ctx context.Context, seen readerState) error {
+	err = s.withReader(authz.AsOperator(ctx), func(ctx context.Context, seen readerState) error {
 		return pins.EachSaved(ctx, b.peer.Replicated(), func(p backup.Pin) error {
 			if !short(p.Pin) {
 				return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
@@ -94,7 +95,7 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job,
 	}
 	j.Started = b.peer.Now().UTC()
 	j.Updated = j.Started
-	consensus.Describe(ctx, "start a %s at %s", j.Kind, j.Place)
+	authz.Describe(ctx, "start a %s at %s", j.Kind, j.Place)
 	return b.change(ctx, func(r *backupState) error {
 		if r.running() && j.preempts(r.Job) {
 			r.Job.finish(api.JobStopped, j.Started)
@@ -211,7 +212,7 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 // stop stops the running job. If no job runs, it removes all sources, so that the members stop
 // reading the content of earlier restores.
 func (b *Backups) stop(ctx context.Context) error {
-	consensus.Describe(ctx, "stop a backup job or a restore")
+	authz.Describe(ctx, "stop a backup job or a restore")
 	return b.change(ctx, func(r *backupState) error {
 		switch {
 		case r.running():

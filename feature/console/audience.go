@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -36,7 +36,7 @@ type audience struct {
 // isTenant reports whether the user sees only their own resources. It is false on pages that need
 // no sign-in, whose requests have no owner.
 func (c *call) isTenant() bool {
-	return consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Tenant
+	return authz.CheckOwner(c.ctx) == nil && authz.OwnerOf(c.ctx).Tenant
 }
 
 // audiences returns the audiences that the user may choose. The first one is the default.

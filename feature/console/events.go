@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // recentEvents is how many past events the page of live events shows when it opens.
@@ -38,7 +38,7 @@ func (eventsData) IsObject(e api.Event) bool {
 // ObjectPrefixes returns the comma-separated prefixes by which the page's script recognizes the pin
 // names of objects.
 func (eventsData) ObjectPrefixes() string {
-	return objectPin + "," + consensus.PrivatePin + objectPin
+	return objectPin + "," + authz.PrivatePin + objectPin
 }
 
 // eventsPage shows the latest events. The page's script adds new ones.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/internal/metrics"
@@ -99,7 +99,7 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 
 // newRequest returns a request of the operator, as the guard passes it on.
 func newRequest(method, path string, body io.Reader) *http.Request {
-	return httptest.NewRequestWithContext(consensus.AsOperator(context.Background()), method, path,
+	return httptest.NewRequestWithContext(authz.AsOperator(context.Background()), method, path,
 		body)
 }
 

@@ -9,19 +9,20 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // This file hides the pins of published names, buckets and mirrors from the content list.
 
 // objectPin is the prefix of the names of pins that hold objects of buckets. For private objects,
-// consensus.PrivatePin precedes it.
+// authz.PrivatePin precedes it.
 const objectPin = "s3://"
 
 // bucketNamed returns the bucket in a pin name such as s3://BUCKET/KEY. ok is false for other
 // names.
 func bucketNamed(name string) (bucket string, ok bool) {
-	rest, ok := strings.CutPrefix(strings.TrimPrefix(name, consensus.PrivatePin), objectPin)
+	rest, ok := strings.CutPrefix(strings.TrimPrefix(name, authz.PrivatePin), objectPin)
 	bucket, _, _ = strings.Cut(rest, "/")
 	return bucket, ok
 }
@@ -34,8 +35,8 @@ func (ps pinStore) isObjectOrPiece(c *call, p clusterapi.Pin) bool {
 	}
 	claims, err := ps.Owners(consensus.WithStale(c.ctx), p.Cid)
 	return err == nil && !slices.ContainsFunc(claims, func(claim pinset.Claim) bool {
-		return !strings.HasPrefix(claim.Owner, consensus.ForBucket) &&
-			!strings.HasPrefix(claim.Owner, consensus.ClaimPrefix("mirrors")) && isOwnClaim(claim)
+		return !strings.HasPrefix(claim.Owner, authz.ForBucket) &&
+			!strings.HasPrefix(claim.Owner, authz.ClaimPrefix("mirrors")) && isOwnClaim(claim)
 	})
 }
 

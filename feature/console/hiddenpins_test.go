@@ -11,7 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -20,11 +20,11 @@ import (
 func amongObjects() (f *fake, others []string) {
 	f = &fake{pins: somePins(6000), overview: api.Overview{Pins: 6000}}
 	f.pins.claims = make(map[clusterapi.Cid][]pinset.Claim)
-	bucket := pinset.Claim{Owner: consensus.ForBucket + "b~1"}
+	bucket := pinset.Claim{Owner: authz.ForBucket + "b~1"}
 	for i := range f.pins.all {
 		p := &f.pins.all[i]
 		p.Timestamp = time.Unix(int64(1e9+i), 0)
-		p.Name = fmt.Sprintf("%ss3://b/%d", []string{"", consensus.PrivatePin}[i%2], i)
+		p.Name = fmt.Sprintf("%ss3://b/%d", []string{"", authz.PrivatePin}[i%2], i)
 		claims := []pinset.Claim{bucket}
 		switch {
 		case i >= 1500 || i%20 > 0 && i < 1200 || i >= 1200 && i != 1400:
@@ -77,7 +77,7 @@ func TestHistoryOfObjects(t *testing.T) {
 	now := time.Now()
 	f := &fake{overview: api.Overview{At: now}, recent: []api.Event{
 		{Type: api.EventPinned, Cid: "one", Name: "s3://trips/one", By: "user anna", At: now},
-		{Type: api.EventPinned, Cid: "two", Name: consensus.PrivatePin + "s3://trips", By: "user anna",
+		{Type: api.EventPinned, Cid: "two", Name: authz.PrivatePin + "s3://trips", By: "user anna",
 			At: now},
 		{Type: api.EventUnpinned, Cid: "one", By: "user anna", At: now},
 	}}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -112,7 +112,7 @@ func (h *historyBuilder) newLine(e api.Event) *historyLine {
 	case e.Type == api.EventUnpinned:
 		line.Icon = "remove"
 		line.What = "unpinned"
-	case e.By == consensus.ByCluster:
+	case e.By == authz.ByCluster:
 		line.Icon = "retry"
 		line.What = "moved to other peers"
 		line.Who = ""

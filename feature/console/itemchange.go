@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -34,7 +34,7 @@ func (f *treeFinder) changeItem(do itemChange) handler {
 		}
 		// Describe the change for the audit log. For a published name, package sites does that.
 		if t.name == nil {
-			consensus.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
+			authz.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
 				path.Join(p, c.form.Get("name")))
 		}
 		next, err := do(c, t, p)
@@ -161,7 +161,7 @@ func replaceItem(c *call, t fileTree, p string) (next string, err error) {
 // uploadTo calls the callback store for an upload to the path p, and describes the upload for the
 // audit log. It fails first if p is missing, or has changed since the form was rendered.
 func uploadTo(c *call, t fileTree, p string, store func(p string) error) error {
-	consensus.Describe(c.ctx, "uploaded to %s", path.Join(t.Title, p))
+	authz.Describe(c.ctx, "uploaded to %s", path.Join(t.Title, p))
 	if t.name != nil {
 		if err := c.upload.excludeHiddenFiles(); err != nil {
 			return err

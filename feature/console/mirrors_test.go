@@ -10,7 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -33,7 +33,7 @@ func TestCardsOfMirrors(t *testing.T) {
 func TestPiecesAreNotContent(t *testing.T) {
 	f := &fake{pins: somePins(5000), overview: api.Overview{Pins: 5000}}
 	f.pins.claims = make(map[clusterapi.Cid][]pinset.Claim)
-	piece := pinset.Claim{Owner: consensus.ClaimPrefix("mirrors") + "maps ID"}
+	piece := pinset.Claim{Owner: authz.ClaimPrefix("mirrors") + "maps ID"}
 	for i := range f.pins.all {
 		p := &f.pins.all[i]
 		p.Name, p.Timestamp = fmt.Sprint("mirror maps: ", i), time.Unix(int64(1e9+i), 0)

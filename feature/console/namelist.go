@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
@@ -83,7 +84,7 @@ func (ps pinStore) versionPins(c *call, names []api.Name) map[clusterapi.Cid]boo
 	return only
 }
 
-func isOwnClaim(c pinset.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
+func isOwnClaim(c pinset.Claim) bool { return !strings.HasPrefix(c.Owner, authz.ForName) }
 
 // sortNames sorts names in one of the orders of pinSorts.
 func (pg *listPages) sortNames(c *call, names []api.Name, sort string) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -21,15 +22,15 @@ func mayPublish(c *call) bool { return c.can(namesRoot, access.Add|access.Pin) }
 
 // mayManage reports whether the user may make all changes to the names of an account.
 func mayManage(c *call, account string) bool {
-	return mayPublish(c) && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.KindKey, account)
+	return mayPublish(c) && authz.OwnerOf(c.ctx).May(authz.Change, authz.KindKey, account)
 }
 
 // owns reports whether a name belongs to the user's own account.
-func owns(c *call, n api.Name) bool { return n.Account == consensus.OwnerOf(c.ctx).Name }
+func owns(c *call, n api.Name) bool { return n.Account == authz.OwnerOf(c.ctx).Name }
 
 // mayEdit reports whether the user may change the content of a name now.
 func mayEdit(c *call, n api.Name) bool {
-	isEditor := mayPublish(c) && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name)
+	isEditor := mayPublish(c) && slices.Contains(n.Editors, authz.OwnerOf(c.ctx).Name)
 	return n.Gone == nil && (isEditor || mayManage(c, n.Account))
 }
 
@@ -57,7 +58,7 @@ func explainLimits(c *call, t fileTree, p string) string {
 		return "The files in a pin cannot be changed. A published folder can."
 	case n == nil && mayChangeFiles(c), n != nil && mayManage(c, n.Account):
 		return ""
-	case n != nil && !mayPublish(c) && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name):
+	case n != nil && !mayPublish(c) && slices.Contains(n.Editors, authz.OwnerOf(c.ctx).Name):
 		return "This is shared with you, but your account is not allowed to make changes. An " +
 			"administrator can allow it."
 	case n == nil || !mayPublish(c):

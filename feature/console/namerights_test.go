@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // checkPage checks that a page has some parts, and not those that begin with an exclamation mark.
@@ -46,7 +46,7 @@ func TestRightsOnThePageOfAName(t *testing.T) {
 				Gone: c.gone, Versions: []api.Version{{Cid: exampleCID}}}},
 			changes: []api.NameChange{{IPNS: "k", Account: "user ada",
 				Undo: &api.NameRequest{Return: exampleCID}}}}}
-		h := as(consensus.Owner{Name: "user " + c.user, Confined: true}, newConsole(t, f))
+		h := as(authz.Owner{Name: "user " + c.user, Confined: true}, newConsole(t, f))
 		checkPage(t, c.user, get(h, "/ui/names/k").Body.String(), c.parts...)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -103,7 +104,7 @@ func (pf *pinFinder) scanObjects(c *call, s *objectScan, index pinset.Query) obj
 // hasObjects reports whether any pin is named like an S3 object (s3://...) or a piece. It also
 // returns true if the scan fails.
 func (ps pinStore) hasObjects(c *call) (found bool) {
-	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin, piecePin} {
+	for _, prefix := range []string{objectPin, authz.PrivatePin + objectPin, piecePin} {
 		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
 			func(clusterapi.Pin) error { found = true; return nil })
 		found = found || err != nil

@@ -9,6 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -19,7 +20,7 @@ func (ps pinStore) ownerNames(c *call, cid clusterapi.Cid) string {
 	claims, _ := ps.Owners(consensus.WithStale(c.ctx), cid)
 	var names []string
 	for _, claim := range claims {
-		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {
+		if account := authz.AccountOf(claim); account != "" && isOwnClaim(claim) {
 			names = append(names, c.Who(account))
 		}
 	}
@@ -33,14 +34,14 @@ func (ps pinStore) checkEditable(c *call, cid clusterapi.Cid) error {
 			"that right")
 	}
 	claims, err := ps.Owners(c.ctx, cid)
-	if _, ok := consensus.OwnerOf(c.ctx).EditableClaim(claims); ok || err != nil {
+	if _, ok := authz.OwnerOf(c.ctx).EditableClaim(claims); ok || err != nil {
 		return notPinned(cid, err)
 	}
 	var owners []string
 	advice := ""
 	for _, claim := range claims {
 		owners = append(owners, cmp.Or(ps.kindOf(claim).Singular, c.Who(claim.Owner)))
-		if !consensus.IsResource(claim.Owner) {
+		if !authz.IsResource(claim.Owner) {
 			advice = "; ask " + contactFor(c, claim.Owner) + " to change it"
 		}
 	}

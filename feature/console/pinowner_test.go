@@ -11,21 +11,22 @@ import (
 	"github.com/ipld/go-ipld-prime/datamodel"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // as sends all requests on behalf of an account.
-func as(who consensus.Owner, h http.Handler) http.Handler {
+func as(who authz.Owner, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.ServeHTTP(w, r.WithContext(consensus.WithOwner(r.Context(), who)))
+		h.ServeHTTP(w, r.WithContext(authz.WithOwner(r.Context(), who)))
 	})
 }
 
 // A pin offers only the actions that would change it. The others are refused before an upload.
 func TestPinsOfOthers(t *testing.T) {
-	bob, admin := consensus.Owner{Name: "user bob", Confined: true}, consensus.Owner{Name: "user ada"}
+	bob, admin := authz.Owner{Name: "user bob", Confined: true}, authz.Owner{Name: "user ada"}
 	for _, test := range []struct {
-		who            consensus.Owner
+		who            authz.Owner
 		owner, belongs string
 		removes        bool
 	}{
@@ -36,7 +37,7 @@ func TestPinsOfOthers(t *testing.T) {
 	} {
 		f := &fake{pins: somePins(1)}
 		f.pins.owner, f.pins.stays = test.owner, !test.removes
-		if consensus.IsResource(test.owner) {
+		if authz.IsResource(test.owner) {
 			f.pins.resource = test.belongs
 		}
 		c, path := as(test.who, newConsole(t, f)), "/ui/pins/"+f.pins.all[0].Cid.String()
@@ -98,7 +99,7 @@ func TestFailuresAreExplained(t *testing.T) {
 }
 
 func TestTenantsSeeTheirPages(t *testing.T) {
-	c := as(consensus.Owner{Name: "user bob", Confined: true, Tenant: true}, newConsole(t, &fake{}))
+	c := as(authz.Owner{Name: "user bob", Confined: true, Tenant: true}, newConsole(t, &fake{}))
 	page := get(c, "/ui/account").Body.String()
 	if !strings.Contains(page, `"/ui/buckets"`) || strings.Contains(page, `"/ui/pins"`) ||
 		strings.Contains(page, `"/ui/add"`) {

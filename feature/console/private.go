@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/gateway/website"
@@ -52,7 +52,7 @@ func isPrivateUploadBucket(b *buckets.Bucket) bool {
 
 // isOwnPrivateBucket reports whether a bucket is for the user's private uploads.
 func isOwnPrivateBucket(c *call, b *buckets.Bucket) bool {
-	return b.Account == consensus.OwnerOf(c.ctx).Name && isPrivateUploadBucket(b)
+	return b.Account == authz.OwnerOf(c.ctx).Name && isPrivateUploadBucket(b)
 }
 
 // bucketTitle returns the display name of a bucket.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // No route stores a private or undecided upload as public blocks.
@@ -95,7 +95,7 @@ func TestReplacePrefersTheOwnName(t *testing.T) {
 		Editors: []string{"user ben", "user cy"}, Versions: versions},
 		{IPNS: "bens", Label: "prices-2", Title: "Prices", Account: "user ben", Versions: versions}}
 	annas := []string{`value="annas"`, "belongs to anna", `value="replace">Replace anna’s`}
-	for who, parts := range map[consensus.Owner][]string{
+	for who, parts := range map[authz.Owner][]string{
 		{Name: "user ben", Confined: true}: {`value="bens"`, "!belongs to"},
 		{Name: "user ben"}:                 {`value="bens"`, "!belongs to"},
 		{Name: "user cy", Confined: true}:  annas,

@@ -12,7 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -77,7 +77,7 @@ func (up uploader) addPublic(c *call) (api.NameRequest, error) {
 	if err := c.upload.excludeHiddenFiles(); err != nil {
 		return api.NameRequest{}, err
 	}
-	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.firstPath, "/")[0])
+	authz.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.firstPath, "/")[0])
 	return up.addTemporary(c)
 }
 

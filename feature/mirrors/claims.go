@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 )
@@ -56,7 +57,7 @@ type claim struct {
 func (c *claim) inSource() bool { return c.listed || c.inherited }
 
 // owner returns the owner of a mirror's claims.
-func (s settings) owner() string { return consensus.ClaimPrefix(kind) + s.Name + " " + s.ID }
+func (s settings) owner() string { return authz.ClaimPrefix(kind) + s.Name + " " + s.ID }
 
 // namePrefix begins the names of a mirror's pins. A source thus cannot make content look private.
 func (s settings) namePrefix() string { return "mirror " + s.Name + ": " }
@@ -143,7 +144,7 @@ func (m *Mirrors) editClaims(ctx context.Context, r *mirror, claims []*claim,
 				}
 			}
 			return ops, nil
-		}, consensus.CommitOptions{Maintenance: true, Payer: new(consensus.Owner)})
+		}, consensus.CommitOptions{Maintenance: true, Payer: new(authz.Owner)})
 		switch {
 		case err == nil:
 			claims = claims[len(some):]

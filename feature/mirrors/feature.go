@@ -29,6 +29,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -54,7 +55,7 @@ type Options struct {
 type Accounts interface {
 	HasQuota(ctx context.Context, id string) (bool, error)
 	// Owner returns an account with its quota, which is as current as the last call of HasQuota.
-	Owner(id string) consensus.Owner
+	Owner(id string) authz.Owner
 }
 
 // bounds limit the work that a source can cause.

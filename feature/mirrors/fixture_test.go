@@ -19,7 +19,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -42,7 +42,7 @@ type fixture struct {
 	seed   uint64
 	later  atomic.Int64 // added to the clock
 	denied sync.Map     // has CIDs and paths
-	quota  consensus.Owner
+	quota  authz.Owner
 
 	url     string // of the list
 	handler atomic.Pointer[http.HandlerFunc]
@@ -51,7 +51,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Parallel()
 	p := peertest.Start(t, nil)
-	f := &fixture{T: t, ctx: consensus.AsOperator(t.Context()), origin: p.Node().DAG}
+	f := &fixture{T: t, ctx: authz.AsOperator(t.Context()), origin: p.Node().DAG}
 	denies := func(key any) bool { _, is := f.denied.Load(key); return is }
 	var err error
 	f.m, err = Open(p, Options{Logger: slog.New(slog.DiscardHandler),
@@ -79,7 +79,7 @@ func newFixture(t *testing.T) *fixture {
 func (f *fixture) HasQuota(context.Context, string) (bool, error) { return f.quota.Limited(), nil }
 
 // Owner implements Accounts.
-func (f *fixture) Owner(string) consensus.Owner { return f.quota }
+func (f *fixture) Owner(string) authz.Owner { return f.quota }
 
 func (f *fixture) pass(d time.Duration) { f.later.Add(int64(d)) }
 

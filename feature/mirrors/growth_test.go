@@ -10,7 +10,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -136,8 +136,8 @@ func TestContentThatLeavesAPieceStaysForThirtyDays(t *testing.T) {
 func TestQuotaPaysTheDifference(t *testing.T) {
 	f := newFixture(t)
 	files := f.leaves(20)
-	f.quota = consensus.Owner{Name: "ann", MaxBytes: 1 << 20}
-	f.ctx = consensus.WithOwner(f.ctx, f.quota)
+	f.quota = authz.Owner{Name: "ann", MaxBytes: 1 << 20}
+	f.ctx = authz.WithOwner(f.ctx, f.quota)
 	f.start(api.MirrorRequest{Source: f.folder(honest, files...).Cid().String(), Max: "1GB"})
 	got := f.change(api.MirrorRequest{
 		Source: f.folder(honest, slices.Concat(files[1:], f.leaves(1))...).Cid().String()})

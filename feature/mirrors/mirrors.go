@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -39,7 +40,7 @@ func CheckUpgraded(ctx context.Context, s records.State) error {
 // no other mirror, Start changes that one. anyAddress allows a private host in the source's URL.
 func (m *Mirrors) Start(ctx context.Context, q api.MirrorRequest,
 	anyAddress bool) (api.Mirror, error) {
-	s := settings{ID: rand.Text()[:8], Account: consensus.OwnerOf(ctx).Name, AnyAddress: anyAddress,
+	s := settings{ID: rand.Text()[:8], Account: authz.OwnerOf(ctx).Name, AnyAddress: anyAddress,
 		Start: mathrand.Float64(), KeepFor: defaultKeepFor, Every: defaultEvery, Piece: defaultPiece}
 	if err := s.apply(q); err != nil {
 		return api.Mirror{}, err
@@ -72,12 +73,12 @@ func (m *Mirrors) Start(ctx context.Context, q api.MirrorRequest,
 // defaultLimit returns four fifths of the cluster's free space, or of the rest of the caller's
 // quota if that is less.
 func (m *Mirrors) defaultLimit(ctx context.Context) (uint64, error) {
-	o, err := m.o.Overview(consensus.AsOperator(ctx))
+	o, err := m.o.Overview(authz.AsOperator(ctx))
 	if err != nil {
 		return 0, fmt.Errorf("measure the room for the mirror: %w", err)
 	}
 	room := cmp.Or(o.Room, new(api.Room)).Free
-	if who := consensus.OwnerOf(ctx); who.MaxBytes > 0 {
+	if who := authz.OwnerOf(ctx); who.MaxBytes > 0 {
 		usage, err := m.state.Usage(ctx, who.Name)
 		if err != nil {
 			return 0, err
@@ -118,7 +119,7 @@ func (m *Mirrors) findOrCreate(ctx context.Context,
 			"mirror a list", maxPerAccount)
 	case s.Name == "":
 		// A tenant always gets a suffix, which thus reveals nothing about the sources of others.
-		if s.Name = nameFor(s.Source); taken[s.Name] || consensus.OwnerOf(ctx).Tenant {
+		if s.Name = nameFor(s.Source); taken[s.Name] || authz.OwnerOf(ctx).Tenant {
 			s.Name += "-" + strings.ToLower(s.ID)
 		}
 	}
@@ -195,7 +196,7 @@ func (m *Mirrors) finishRemoval(ctx context.Context, r *mirror) error {
 func (m *Mirrors) changeNamed(ctx context.Context, verb, name string,
 	change func(*mirror) error) (mirror, error) {
 	return m.commitRequest(ctx, verb, func(ctx context.Context) (records.Record[mirror], error) {
-		r, err := m.find(ctx, consensus.Change, name)
+		r, err := m.find(ctx, authz.Change, name)
 		if err == nil {
 			err = change(&r.Value)
 		}
@@ -211,7 +212,7 @@ func (m *Mirrors) commitRequest(ctx context.Context, verb string,
 		if r, err = decide(ctx); err != nil {
 			return nil, err
 		}
-		consensus.Describe(ctx, "%s the mirror %s of %s", verb, r.ID, r.Value.describe().Source)
+		authz.Describe(ctx, "%s the mirror %s of %s", verb, r.ID, r.Value.describe().Source)
 		return []pinset.Op{m.table.Set(r)}, nil
 	}, consensus.CommitOptions{})
 	if err != nil {
@@ -222,14 +223,14 @@ func (m *Mirrors) commitRequest(ctx context.Context, verb string,
 
 // Get returns a mirror. The error has the status 404 if the owner of ctx sees none of that name.
 func (m *Mirrors) Get(ctx context.Context, name string) (api.Mirror, error) {
-	r, err := m.find(ctx, consensus.See, name)
+	r, err := m.find(ctx, authz.See, name)
 	if err != nil {
 		return api.Mirror{}, err
 	}
 	return r.Value.describe(), nil
 }
 
-func (m *Mirrors) find(ctx context.Context, do consensus.Permission,
+func (m *Mirrors) find(ctx context.Context, do authz.Permission,
 	name string) (records.Record[mirror], error) {
 	if validName.MatchString(name) {
 		r, err := m.table.Get(ctx, name)
@@ -241,13 +242,13 @@ func (m *Mirrors) find(ctx context.Context, do consensus.Permission,
 		"there is no mirror named %.70q; \"underlay mirrors ls\" lists the names", name)
 }
 
-func (m *mirror) allows(ctx context.Context, do consensus.Permission) bool {
-	return consensus.OwnerOf(ctx).May(do, consensus.KindClaim, m.Account)
+func (m *mirror) allows(ctx context.Context, do authz.Permission) bool {
+	return authz.OwnerOf(ctx).May(do, authz.KindClaim, m.Account)
 }
 
 // List returns the mirrors that the owner of ctx may see, sorted by name.
 func (m *Mirrors) List(ctx context.Context) ([]api.Mirror, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	all, err := m.table.All(ctx)
@@ -256,7 +257,7 @@ func (m *Mirrors) List(ctx context.Context) ([]api.Mirror, error) {
 	}
 	visible := []api.Mirror{} // an empty list is not null
 	for _, r := range all {
-		if r.Value.allows(ctx, consensus.See) {
+		if r.Value.allows(ctx, authz.See) {
 			visible = append(visible, r.Value.describe())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/weburl"
@@ -163,12 +164,12 @@ func (m *Mirrors) update(ctx context.Context, r *mirror, change func(*mirror)) e
 }
 
 // payer returns the account of a mirror, with its quota.
-func (m *Mirrors) payer(ctx context.Context, r *mirror) (consensus.Owner, error) {
+func (m *Mirrors) payer(ctx context.Context, r *mirror) (authz.Owner, error) {
 	if r.Account == "" {
-		return consensus.Owner{}, nil
+		return authz.Owner{}, nil
 	}
 	if limited, err := m.o.Accounts.HasQuota(ctx, r.Account); err != nil || !limited {
-		return consensus.Owner{Name: r.Account, Confined: true}, err
+		return authz.Owner{Name: r.Account, Confined: true}, err
 	}
 	return m.o.Accounts.Owner(r.Account), nil
 }

@@ -18,7 +18,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit"
@@ -180,9 +180,9 @@ func TestOnlyTheCurrentListIsKeptUnlessItShrinks(t *testing.T) {
 func TestQuotas(t *testing.T) {
 	f := newFixture(t)
 	f.serveText(lines(f.leaves(30)...))
-	for _, quota := range []consensus.Owner{{Name: "a", MaxBytes: 10 * leafSize},
+	for _, quota := range []authz.Owner{{Name: "a", MaxBytes: 10 * leafSize},
 		{Name: "b", MaxPins: 10}} {
-		f.quota, f.ctx = quota, consensus.WithOwner(f.ctx, quota)
+		f.quota, f.ctx = quota, authz.WithOwner(f.ctx, quota)
 		f.start(api.MirrorRequest{Source: f.url, Max: "1GB"})
 		got := f.change(api.MirrorRequest{Part: "1/2"})
 		if f.expectProblem(got, "quota"); got.Held.Pieces != 10 || f.record().NewPart {
@@ -200,8 +200,8 @@ func TestOtherClaimsStay(t *testing.T) {
 		clusterapi.PinModeRecursive, "mirror m: mine", true)
 	testkit.Must(t, err)
 	testkit.Must(t, await(f.ctx))
-	f.quota = consensus.Owner{Name: "ann", MaxBytes: 20 * leafSize}
-	f.ctx = consensus.WithOwner(f.ctx, f.quota)
+	f.quota = authz.Owner{Name: "ann", MaxBytes: 20 * leafSize}
+	f.ctx = authz.WithOwner(f.ctx, f.quota)
 	got := f.start(api.MirrorRequest{Source: root.Cid().String()})
 	f.expectState(got, api.MirrorFull)
 	if usage, err := f.m.state.Usage(f.ctx, "ann"); err != nil || usage.Bytes != got.Held.Bytes {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -18,7 +19,7 @@ const kind = "mirrors"
 
 // Kind implements pins.Resource. The claims are uncounted, because counted ones are recursive.
 func (*Mirrors) Kind() pins.Kind {
-	return pins.Kind{Name: kind, Singular: "a mirror", ClaimPrefix: consensus.ClaimPrefix(kind)}
+	return pins.Kind{Name: kind, Singular: "a mirror", ClaimPrefix: authz.ClaimPrefix(kind)}
 }
 
 // Roots implements pins.Resource.
@@ -59,7 +60,7 @@ func (m *Mirrors) Needs(ctx context.Context, c pinset.Claim) error {
 }
 
 // HandOver implements pins.Resource.
-func (m *Mirrors) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+func (m *Mirrors) HandOver(ctx context.Context, from string, to authz.Owner) (int, error) {
 	return m.restartAll(ctx, func(r *mirror) bool {
 		given := r.Account == from
 		r.Account = to.Name
@@ -69,7 +70,7 @@ func (m *Mirrors) HandOver(ctx context.Context, from string, to consensus.Owner)
 
 // restartAll stores and restarts each mirror for which change returns true, and counts those.
 func (m *Mirrors) restartAll(ctx context.Context, change func(*mirror) bool) (n int, _ error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
 	all, err := m.table.All(ctx)

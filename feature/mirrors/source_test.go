@@ -17,7 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -198,11 +198,11 @@ func TestListGivesOnlyCIDModeSizeAndName(t *testing.T) {
 	f.serveText(fmt.Sprintf(`{"cid": "%[1]s/ipfs/%[2]s", "mode": "direct", "name": "%[3]s\u001b[2J%[4]s",
 		"car": "%[1]s/a.car", "origins": ["/ip4/127.0.0.1/tcp/1/p2p/%[5]s"], "user_allocations": ["%[5]s"],
 		"copies": 9, "expire_at": "2001-01-01", "metadata": {"mirror-bytes": "0", "a": "b"}, "size": 1}
-		{"car": "%[1]s/b.car"}`, home, root.Cid(), consensus.PrivatePin, strings.Repeat("ä", 500),
+		{"car": "%[1]s/b.car"}`, home, root.Cid(), authz.PrivatePin, strings.Repeat("ä", 500),
 		testkit.PeerID(t)))
 	f.expectProblem(f.start(api.MirrorRequest{Source: f.url}), "no CAR files")
 	pin := f.pins()[0]
-	if !strings.HasPrefix(pin.Name, "mirror m: "+consensus.PrivatePin) || len(pin.Name) > 255 ||
+	if !strings.HasPrefix(pin.Name, "mirror m: "+authz.PrivatePin) || len(pin.Name) > 255 ||
 		strings.Contains(pin.Name, "\x1b") || pin.MaxDepth != 0 || !pin.IsPinEverywhere() ||
 		len(pin.Origins)+len(pin.UserAllocations) > 0 || !pin.ExpireAt.IsZero() ||
 		!maps.Equal(pin.Metadata, map[string]string{metaBytes: fmt.Sprint(len(root.RawData()))}) {

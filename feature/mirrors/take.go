@@ -9,7 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins"
@@ -110,7 +110,7 @@ func (m *Mirrors) commit(ctx context.Context, r *mirror, c claimChange) error {
 	if err != nil {
 		return err
 	}
-	return m.peer.Pinset().ClaimStored(consensus.WithOwner(ctx, payer), r.owner(), c.taken,
+	return m.peer.Pinset().ClaimStored(authz.WithOwner(ctx, payer), r.owner(), c.taken,
 		func(ctx context.Context) ([]pinset.Op, error) { return m.replaceOps(ctx, r, c) })
 }
 

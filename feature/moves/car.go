@@ -14,7 +14,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/internal/parse"
@@ -109,7 +109,7 @@ func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 // adoptRoot pins the root of a CAR file, or stores it as the object that it was exported from.
 func (r *run) adoptRoot(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
 	isObject := strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != ""
-	ofBucket := e.KeptBy == nil || strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket)
+	ofBucket := e.KeptBy == nil || strings.HasPrefix(e.KeptBy.Claim, authz.ForBucket)
 	if !ofBucket || !isObject && !s3.IsRedacted(e.PinOptions) {
 		return r.pinEntry(ctx, c, e, func(ctx context.Context, pin clusterapi.Pin) error {
 			return r.pinLocal(ctx, d.write, pin)

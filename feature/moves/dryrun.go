@@ -9,7 +9,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
@@ -84,7 +84,7 @@ func (r *run) predictNoSpace(ctx context.Context) error {
 // checkQuota returns an error if the new pins or bytes of a dry run exceed the account's quota. A
 // real run may be charged more.
 func (r *run) checkQuota(ctx context.Context) error {
-	account := consensus.OwnerOf(ctx)
+	account := authz.OwnerOf(ctx)
 	if !account.Limited() {
 		return nil
 	}

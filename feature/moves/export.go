@@ -14,7 +14,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/internal/folder"
@@ -112,7 +112,7 @@ func (r *run) concealPrivate(ctx context.Context,
 	entries []*pinlist.Entry) ([]*pinlist.Entry, error) {
 	private, refused := 0, make(map[pinlist.RetentionReason]bool)
 	for _, e := range entries {
-		if !strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket) || refused[*e.KeptBy] {
+		if !strings.HasPrefix(e.KeptBy.Claim, authz.ForBucket) || refused[*e.KeptBy] {
 			continue
 		}
 		var err error

@@ -18,7 +18,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/pinservice"
 	"github.com/underlay/underlay/feature/s3"
@@ -92,7 +92,7 @@ func background(t *testing.T, serve func(context.Context) error) (stop func()) {
 	return stop
 }
 
-func operator(t *testing.T) context.Context { return consensus.AsOperator(t.Context()) }
+func operator(t *testing.T) context.Context { return authz.AsOperator(t.Context()) }
 
 // start starts a move that may connect to the test's servers.
 func (r *rig) start(t *testing.T, q api.MoveRequest) (id string) {

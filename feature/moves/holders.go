@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -168,7 +168,7 @@ func (r *run) summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus
 			return nil, err
 		}
 		if len(entry.Claims) > 1 {
-			found[i].EnoughCopies = entry.PinOf(consensus.OwnerOf(ctx).Name).ReplicationFactorMax
+			found[i].EnoughCopies = entry.PinOf(authz.OwnerOf(ctx).Name).ReplicationFactorMax
 		}
 	}
 	return found, nil

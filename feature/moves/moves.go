@@ -54,6 +54,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/s3"
@@ -96,7 +97,7 @@ type dependencies struct {
 	ServiceListsAll bool       // see Options
 	ReviewKubo      KuboReview // may be nil
 	// Account returns the account with a name or ID.
-	Account func(context.Context, records.State, string) (consensus.Owner, error)
+	Account func(context.Context, records.State, string) (authz.Owner, error)
 	// AccountName returns the name of an account, or the ID of a removed one.
 	AccountName func(id string) string
 	// Recover makes the holders of a pin retry immediately.
@@ -133,7 +134,7 @@ func newMoves(o dependencies) *Moves {
 // address, even one that peers are otherwise forbidden to dial.
 func (m *Moves) Start(ctx context.Context, r api.MoveRequest,
 	anywhere bool) (api.MoveStatus, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return api.MoveStatus{}, err
 	}
 	if err := m.o.Settings.Sync(ctx); err != nil {
@@ -142,7 +143,7 @@ func (m *Moves) Start(ctx context.Context, r api.MoveRequest,
 	if err := m.normalize(&r); err != nil {
 		return api.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
 	}
-	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
+	now, who := time.Now().UTC(), authz.OwnerOf(ctx)
 	next := move{
 		ID: digest(r, who.Name, m.o.ID), Kind: r.Kind, Place: placeOf(r), Peer: m.o.ID.String(),
 		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: api.MoveWaiting,
@@ -172,7 +173,7 @@ func digest(values ...any) string {
 
 // List returns the moves of all members, latest first.
 func (m *Moves) List(ctx context.Context) ([]api.MoveStatus, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	all, err := m.all(ctx)
@@ -200,7 +201,7 @@ func noMove(id string) error {
 
 // Get returns a move of any member.
 func (m *Moves) Get(ctx context.Context, id string) (api.MoveStatus, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return api.MoveStatus{}, err
 	}
 	r, err := m.table.Get(ctx, id)
@@ -215,7 +216,7 @@ func (m *Moves) Get(ctx context.Context, id string) (api.MoveStatus, error) {
 
 // Stop cancels a move of any member within seconds. Adopted items stay.
 func (m *Moves) Stop(ctx context.Context, id string) (api.MoveStatus, error) {
-	consensus.Describe(ctx, "stop the move %s", id)
+	authz.Describe(ctx, "stop the move %s", id)
 	return m.change(ctx, id, func(old *move) error {
 		if old.ID == "" {
 			return noMove(id)

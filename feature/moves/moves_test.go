@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -20,11 +20,11 @@ func TestTidyKeepsFilesOfUnreadableMoves(t *testing.T) {
 	m := newMoves(dependencies{State: state, Dir: t.TempDir(),
 		Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	later := pinset.SetValueOp(m.table.Prefix+"later", []byte(`{"version":99}`))
-	testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), state, later))
+	testkit.Must(t, records.Commit(authz.AsOperator(t.Context()), state, later))
 	for _, id := range []string{"later", "gone"} {
 		testkit.Must(t, os.WriteFile(m.file(id, "list"), nil, 0o600))
 	}
-	testkit.Must(t, m.cleanUp(consensus.AsOperator(t.Context())))
+	testkit.Must(t, m.cleanUp(authz.AsOperator(t.Context())))
 	left, err := os.ReadDir(m.o.Dir)
 	if err != nil || len(left) != 1 || left[0].Name() != "later.list" {
 		t.Errorf("left are %v, %v, want only the list of the unreadable move", left, err)

@@ -11,7 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
@@ -75,7 +75,7 @@ func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, 
 		expired := !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now())
 		covers := e.Mode == clusterapi.PinModeDirect || pin.MaxDepth != 0 ||
 			pin.Type == clusterapi.MetaType
-		return claim.Owner != consensus.OwnerOf(ctx).Name && !expired && covers &&
+		return claim.Owner != authz.OwnerOf(ctx).Name && !expired && covers &&
 			isExportedFrom(claim, e)
 	}), nil
 }
@@ -86,8 +86,8 @@ func isExportedFrom(claim pinset.Claim, e pinlist.Entry) bool {
 	if e.KeptBy == nil {
 		return claim.Pin.Name == e.Name && claim.Pin.Timestamp.Unix() == e.Timestamp.Unix()
 	}
-	return e.KeptBy.Claim == consensus.Anybody ||
-		e.KeptBy.Claim == cmp.Or(claim.Owner, consensus.ByCluster)
+	return e.KeptBy.Claim == authz.Anybody ||
+		e.KeptBy.Claim == cmp.Or(claim.Owner, authz.ByCluster)
 }
 
 // mayBeUnclaimed reports whether an entry may be for content without a claim, such as a file tree.
@@ -96,7 +96,7 @@ func mayBeUnclaimed(e pinlist.Entry) bool {
 		return e.CAR != "" && e.CARBytes > 0 && e.Timestamp.IsZero() &&
 			(e.Name == treesKind || strings.HasPrefix(e.Name, treesKind+" of "))
 	}
-	return e.KeptBy.Claim == "" || e.KeptBy.Claim == consensus.Anybody
+	return e.KeptBy.Claim == "" || e.KeptBy.Claim == authz.Anybody
 }
 
 // isUnclaimedRoot reports whether this cluster keeps an entry's content without a claim, as it does
@@ -150,8 +150,8 @@ func (r *run) replicateUnclaimed(ctx context.Context, c cid.Cid) error {
 // needsRecord reports whether an entry is an earlier version of a private S3 object, or a part of
 // such an object. Only the bucket's record has the key that decrypts that content.
 func needsRecord(e pinlist.Entry) bool {
-	return e.KeptBy != nil && strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket) &&
-		strings.HasPrefix(e.Name, consensus.PrivatePin) && !s3.IsRedacted(e.PinOptions)
+	return e.KeptBy != nil && strings.HasPrefix(e.KeptBy.Claim, authz.ForBucket) &&
+		strings.HasPrefix(e.Name, authz.PrivatePin) && !s3.IsRedacted(e.PinOptions)
 }
 
 // pinEntry pins an entry's content with the given function, unless the content still has its owner

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/peer"
@@ -93,7 +93,7 @@ func (r *rig) holdings(t *testing.T) (all []string) {
 
 // adoptAsAdministrator adopts a folder for an account that owns nothing in it.
 func (r *rig) adoptAsAdministrator(t *testing.T, dir string) api.MoveStatus {
-	admin := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token admin"})
+	admin := authz.WithOwner(t.Context(), authz.Owner{Name: "token admin"})
 	started, err := r.Start(admin, api.MoveRequest{From: dir, Patience: "20s"}, true)
 	testkit.Must(t, err)
 	return r.await(t, started.ID, api.MoveStatus.Ended)

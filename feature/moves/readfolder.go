@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
@@ -50,7 +50,7 @@ func (r *run) readFolder(ctx context.Context) error {
 				// If the folder has export lists, an unlisted CAR file was left by another export. The file's
 				// original owner is unknown, so any existing claim on its CID makes a new pin unnecessary.
 				if len(taken) > 0 {
-					e.KeptBy = &pinlist.RetentionReason{Claim: consensus.Anybody}
+					e.KeptBy = &pinlist.RetentionReason{Claim: authz.Anybody}
 				}
 			}
 			if err := r.adoptEntry(ctx, e, from.Open); err != nil {

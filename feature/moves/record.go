@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/folder"
 )
 
@@ -26,11 +26,11 @@ type move struct {
 
 	progress
 
-	Request      request         `json:"request"` // cleared when the move ends
-	Owner        consensus.Owner `json:"owner"`
-	DialAnywhere bool            `json:"anywhere,omitempty"` // the move may connect to any address
-	Nodes        []string        `json:"nodes,omitempty"`    // source nodes that all members dial
-	Identity     string          `json:"identity,omitempty"` // the adopted repository's peer ID
+	Request      request     `json:"request"` // cleared when the move ends
+	Owner        authz.Owner `json:"owner"`
+	DialAnywhere bool        `json:"anywhere,omitempty"` // the move may connect to any address
+	Nodes        []string    `json:"nodes,omitempty"`    // source nodes that all members dial
+	Identity     string      `json:"identity,omitempty"` // the adopted repository's peer ID
 
 	// Credential and Client identify the sender of the request that started the move, for the audit
 	// log.

@@ -12,7 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
@@ -26,7 +26,7 @@ import (
 // names from their entries. All other entries are adopted as plain pins.
 type selection struct {
 	run     *run
-	account string // the selected account's ID, or consensus.ByCluster; empty: all accounts
+	account string // the selected account's ID, or authz.ByCluster; empty: all accounts
 
 	entries  []*pinlist.Entry
 	objects  map[reference]bool // the account and CID of each current object in a bucket
@@ -75,13 +75,13 @@ func (s *selection) lookUpAccount(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.account = cmp.Or(owner.Name, consensus.ByCluster)
+	s.account = cmp.Or(owner.Name, authz.ByCluster)
 	return nil
 }
 
 // hasAccount reports whether the account with an ID is selected. The ID "" means the operator.
 func (s *selection) hasAccount(id string) bool {
-	return s.account == "" || s.account == cmp.Or(id, consensus.ByCluster)
+	return s.account == "" || s.account == cmp.Or(id, authz.ByCluster)
 }
 
 func (s *selection) addAll(ctx context.Context) error {
@@ -93,7 +93,7 @@ func (s *selection) addAll(ctx context.Context) error {
 	for _, n := range names {
 		for _, v := range n.Versions {
 			if q.Name != "" || isPublished(n) && v.Cid == n.Current().Cid {
-				s.versions[reference{consensus.ForName + n.IPNS, v.Cid}] = true
+				s.versions[reference{authz.ForName + n.IPNS, v.Cid}] = true
 			}
 		}
 	}
@@ -169,8 +169,8 @@ func (s *selection) addClaims(saved backup.Pin) error {
 	c := saved.Cid.String()
 	for _, stored := range saved.Claims {
 		claim := pinset.Claim{Owner: stored.Owner, Account: stored.Account}
-		account := consensus.AccountOf(claim)
-		ofBucket := strings.HasPrefix(claim.Owner, consensus.ForBucket)
+		account := authz.AccountOf(claim)
+		ofBucket := strings.HasPrefix(claim.Owner, authz.ForBucket)
 		if s.versions[reference{claim.Owner, c}] || ofBucket && s.objects[reference{account, c}] {
 			continue
 		}
@@ -180,7 +180,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: clusterapi.PinOptions{
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
 			KeptBy: &pinlist.RetentionReason{Kind: kind.Name,
-				Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
+				Claim: cmp.Or(claim.Owner, authz.ByCluster)}}
 		if kind.Counted {
 			e.Metadata = nil // a counted claim's metadata is only a reference count
 		}
@@ -191,11 +191,11 @@ func (s *selection) addClaims(saved backup.Pin) error {
 			continue
 		}
 		switch {
-		case ofBucket && consensus.IsPrivate(claim):
+		case ofBucket && authz.IsPrivate(claim):
 			s.private = true
 		case ofBucket:
 			s.plain["earlier versions and parts of uploads in buckets"]++
-		case consensus.IsResource(claim.Owner):
+		case authz.IsResource(claim.Owner):
 			// kind.Name is empty for a resource kind from a later release; kind.One is its singular noun.
 			s.plain[cmp.Or(kind.Name, kind.Singular)]++
 		}
@@ -221,7 +221,7 @@ func (s *selection) addNames(names []api.Name) {
 		s.entries = append(s.entries, &pinlist.Entry{Cid: v.Cid,
 			PinOptions: clusterapi.PinOptions{Name: n.Label},
 			Published:  &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File},
-			KeptBy: &pinlist.RetentionReason{Kind: s.run.o.Sites.Kind().Name, Claim: consensus.ForName +
+			KeptBy: &pinlist.RetentionReason{Kind: s.run.o.Sites.Kind().Name, Claim: authz.ForName +
 				n.IPNS}})
 		added = append(added, n.Label)
 		if v.Path != "" {

@@ -18,7 +18,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -29,7 +29,7 @@ import (
 )
 
 func tenant(t *testing.T, id string) context.Context {
-	return consensus.WithOwner(t.Context(), consensus.Owner{Name: id, Confined: true, Tenant: true})
+	return authz.WithOwner(t.Context(), authz.Owner{Name: id, Confined: true, Tenant: true})
 }
 
 // The following methods create a resource for the owner of ctx, and return the CID of its content.
@@ -165,11 +165,11 @@ func TestExportHasEveryResource(t *testing.T) {
 		"album": func(ctx context.Context, t *testing.T, name string) string {
 			c := r.addText(t, "album "+name)
 			toys.roots = append(toys.roots, pins.Root{Cid: clusterapi.NewCid(cid.MustParse(c)),
-				Account: consensus.OwnerOf(ctx).Name, Name: "album"})
+				Account: authz.OwnerOf(ctx).Name, Name: "album"})
 			return c
 		},
 	}
-	ann := consensus.Owner{Name: r.addAccount(t, "ann"), Confined: true} // shares the operator's tree
+	ann := authz.Owner{Name: r.addAccount(t, "ann"), Confined: true} // shares the operator's tree
 	bob, removed := r.addAccount(t, "bob"), "token 0a1b2c"
 	owners := []struct {
 		name, selector string
@@ -177,7 +177,7 @@ func TestExportHasEveryResource(t *testing.T) {
 		treeName       string // in a full export
 	}{
 		{"operator", "cluster", operator(t), "files"},
-		{"account", "ann", consensus.WithOwner(t.Context(), ann), ""},
+		{"account", "ann", authz.WithOwner(t.Context(), ann), ""},
 		{"tenant", "bob", tenant(t, bob), "files of bob"},
 		{"removed", removed, tenant(t, removed), "files of " + removed},
 	}
@@ -203,7 +203,7 @@ func TestExportHasEveryResource(t *testing.T) {
 			if owner.treeName == "" {
 				return
 			}
-			account := consensus.OwnerOf(owner.ctx).Name
+			account := authz.OwnerOf(owner.ctx).Name
 			for dir, name := range map[string]string{full.Place: owner.treeName, own.Place: "files"} {
 				tree := entryOf(listed(t, dir), all[owner.treeName])
 				if tree.Name != name || tree.Metadata["account"] != account {

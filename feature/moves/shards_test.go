@@ -22,7 +22,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
@@ -294,13 +294,13 @@ func TestDryRunPredictsNoSpace(t *testing.T) {
 	}))
 	r.serve(t)
 	var q api.MoveRequest
-	for says, account := range map[string]consensus.Owner{
+	for says, account := range map[string]authz.Owner{
 		"max_pins":  {Name: "user ann", MaxPins: 1},
 		"max_bytes": {Name: "user bob", MaxBytes: 10},
 	} {
 		q.From = tempFile(t, "two.car", testkit.TextCAR(says, says+" again"))
 		for _, q.DryRun = range []bool{true, false} {
-			started, err := r.Start(consensus.WithOwner(t.Context(), account), q, true)
+			started, err := r.Start(authz.WithOwner(t.Context(), account), q, true)
 			testkit.Must(t, err)
 			done := r.await(t, started.ID, api.MoveStatus.Ended)
 			contains(t, fmt.Sprint(done.Error, done.Problems), says)

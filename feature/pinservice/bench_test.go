@@ -8,7 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -17,7 +17,7 @@ func (r *rig) fillMany(total int) {
 	r.t.Helper()
 	const batch = 500
 	for first := 0; first < total; first += batch {
-		err := r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
+		err := r.change(authz.AsOperator(r.t.Context()), func(d *draft) error {
 			for n := first; n < min(first+batch, total); n++ {
 				c := testkit.RawBlock(multihash.SHA2_256, fmt.Append(nil, n)).Cid()
 				pin := Pin{Cid: clusterapi.NewCid(c), Name: fmt.Sprintf("request %d", n),
@@ -52,7 +52,7 @@ func BenchmarkList(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				if _, err := r.Service.list(consensus.AsOperator(b.Context()), q); err != nil {
+				if _, err := r.Service.list(authz.AsOperator(b.Context()), q); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -19,7 +19,7 @@ import (
 func (s *Service) create(ctx context.Context, pin Pin) (request, error) {
 	var made request
 	err := s.change(ctx, func(d *draft) error {
-		made = request{newRequestID(time.Now()), consensus.OwnerOf(ctx).Name, pin}
+		made = request{newRequestID(time.Now()), authz.OwnerOf(ctx).Name, pin}
 		return d.add(made)
 	})
 	if err != nil {
@@ -37,7 +37,7 @@ func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, 
 		if err != nil {
 			return err
 		}
-		if old.account != consensus.Anybody {
+		if old.account != authz.Anybody {
 			if err := pins.CheckPayer(d.payer, s.owner(old.account)); err != nil {
 				return err
 			}
@@ -74,19 +74,19 @@ var errNoRequest = fault.Errorf(http.StatusNotFound, "there is no such request")
 // findOwn is find for a request that the owner of ctx may see and change. Other requests count
 // as missing.
 func (s *Service) findOwn(ctx context.Context, id requestID) (record, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return record{}, err
 	}
 	r, err := s.find(ctx, id)
-	if err == nil && !r.ownedBy(consensus.OwnerOf(ctx)) {
+	if err == nil && !r.ownedBy(authz.OwnerOf(ctx)) {
 		return record{}, errNoRequest
 	}
 	return r, err
 }
 
 // ownedBy reports whether an owner may see and change the request.
-func (r request) ownedBy(who consensus.Owner) bool {
-	return who.May(consensus.Change, consensus.KindClaim, r.account)
+func (r request) ownedBy(who authz.Owner) bool {
+	return who.May(authz.Change, authz.KindClaim, r.account)
 }
 
 // find reads a request.
@@ -112,13 +112,13 @@ func (s *Service) find(ctx context.Context, id requestID) (record, error) {
 // claim, and only if it had a quota.
 func (s *Service) withAccount(ctx context.Context, r record) (record, error) {
 	r, err := r.decodeRest()
-	if err != nil || r.account != consensus.Anybody {
+	if err != nil || r.account != authz.Anybody {
 		return r, err
 	}
 	pin, err := s.state.Local().Entry(ctx, r.pin.Cid)
 	for _, c := range pin.Claims {
 		if c.Owner == r.owner() {
-			r.account = consensus.AccountOf(c)
+			r.account = authz.AccountOf(c)
 		}
 	}
 	return r, err

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -131,7 +132,7 @@ func TestUnpinnedByOthers(t *testing.T) {
 func (r *rig) settleAll() {
 	r.t.Helper()
 	for range 3 {
-		waiting, err := r.settle(consensus.AsOperator(r.t.Context()))
+		waiting, err := r.settle(authz.AsOperator(r.t.Context()))
 		if err != nil {
 			r.t.Fatal(err)
 		}
@@ -164,7 +165,7 @@ func TestReplacement(t *testing.T) {
 	if got := ids(r.list(every)); len(got) != 1 || got[0] != replaced.RequestID {
 		t.Errorf("listed %q", got)
 	}
-	waiting, err := r.settle(consensus.AsOperator(t.Context()))
+	waiting, err := r.settle(authz.AsOperator(t.Context()))
 	if err != nil || !waiting || !r.pinned(old).Defined() {
 		t.Errorf("the old pin is gone (%t, %v) before the new one is held", waiting, err)
 	}
@@ -187,7 +188,7 @@ func TestReplacementByABadSuccessor(t *testing.T) {
 	for what, replaceBadly := range map[string]func(r *rig, bad clusterapi.Cid, replace func()){
 		"it loses its claim, as beyond a quota": func(r *rig, bad clusterapi.Cid, replace func()) {
 			replace()
-			if _, err := r.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+			if _, err := r.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 				pinset.UnpinOp(bad)); err != nil {
 				t.Fatal(err)
 			}
@@ -208,7 +209,7 @@ func TestReplacementByABadSuccessor(t *testing.T) {
 		}
 		expectOld := func(want bool) {
 			for range 3 { // one round for each marker
-				if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
+				if _, err := r.settle(authz.AsOperator(t.Context())); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -265,24 +266,24 @@ func TestManyAtOnce(t *testing.T) {
 		g.Go(func() error {
 			for range rounds {
 				c := cidOf(t, rand.IntN(cids))
-				made, err := r.create(consensus.AsOperator(t.Context()), Pin{Cid: c, Name: fmt.Sprint(client)})
+				made, err := r.create(authz.AsOperator(t.Context()), Pin{Cid: c, Name: fmt.Sprint(client)})
 				if err != nil {
 					return err
 				}
-				pins, err := r.Pins(consensus.AsOperator(t.Context()))
+				pins, err := r.Pins(authz.AsOperator(t.Context()))
 				if err != nil {
 					return err
 				}
-				if pinned, err := pins.Has(consensus.AsOperator(t.Context()), c); err != nil || !pinned {
+				if pinned, err := pins.Has(authz.AsOperator(t.Context()), c); err != nil || !pinned {
 					return fmt.Errorf("%s is requested and not pinned, %w", c, err)
 				}
 				if rand.IntN(2) == 0 {
-					if made, err = r.replace(consensus.AsOperator(t.Context()), made.id,
+					if made, err = r.replace(authz.AsOperator(t.Context()), made.id,
 						Pin{Cid: cidOf(t, rand.IntN(cids))}); err != nil {
 						return err
 					}
 				}
-				if err := r.remove(consensus.AsOperator(t.Context()), made.id); err != nil {
+				if err := r.remove(authz.AsOperator(t.Context()), made.id); err != nil {
 					return err
 				}
 			}
@@ -308,7 +309,7 @@ func TestTimesAreUnique(t *testing.T) {
 	var made []request
 	for n := range 2 {
 		tries := 0
-		err := r.change(consensus.AsOperator(t.Context()), func(d *draft) error {
+		err := r.change(authz.AsOperator(t.Context()), func(d *draft) error {
 			// A slow clock.
 			at := now.Add(time.Duration(max(0, tries-2)) * time.Microsecond)
 			tries++
@@ -327,7 +328,7 @@ func TestTimesAreUnique(t *testing.T) {
 // A quota does not remove a pin that the request of another account needs.
 func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 	r, c := newRig(t), cidOf(t, 1)
-	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
+	limited := authz.WithOwner(t.Context(), authz.Owner{Name: "token limited", MaxBytes: 1000})
 	pin := clusterapi.PinWithOpts(c,
 		clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 	if done, err := r.Commit(limited, consensus.CommitOptions{},
@@ -335,7 +336,7 @@ func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 		t.Fatal(done, err)
 	}
 	r.post(c, "relies on it")
-	if _, err := r.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+	if _, err := r.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 		pinset.SettleOp(c, 1<<20)); err != nil {
 		t.Fatal(err)
 	}
@@ -349,7 +350,7 @@ func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 func TestRequestsBelongToTheirAccount(t *testing.T) {
 	r := newRig(t)
 	as := func(name string) context.Context {
-		return consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: name != ""})
+		return authz.WithOwner(t.Context(), authz.Owner{Name: name, Confined: name != ""})
 	}
 	made := make(map[string]request)
 	for i, who := range []string{"token alice", "token bob", ""} {
@@ -358,8 +359,8 @@ func TestRequestsBelongToTheirAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.change(consensus.AsOperator(t.Context()), func(d *draft) error {
-		made["earlier"] = request{id: newRequestID(time.Now()), account: consensus.Anybody,
+	if err := r.change(authz.AsOperator(t.Context()), func(d *draft) error {
+		made["earlier"] = request{id: newRequestID(time.Now()), account: authz.Anybody,
 			pin: Pin{Cid: cidOf(t, 3)}}
 		return d.add(made["earlier"])
 	}); err != nil {

@@ -8,14 +8,14 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 )
 
-func (r request) owner() string { return consensus.ForRequest + r.id.String() }
+func (r request) owner() string { return authz.ForRequest + r.id.String() }
 
-func isRequest(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForRequest) }
+func isRequest(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, authz.ForRequest) }
 
 // clusterPin returns the requested pin.
 func (r request) clusterPin() clusterapi.Pin {
@@ -120,7 +120,7 @@ func (cd *cidDraft) knownToBeHeld() bool {
 func (d *draft) claim(cd *cidDraft, r request) (err error) {
 	account := d.payer
 	if r.account != account.Name {
-		account = consensus.Owner{Name: r.account}
+		account = authz.Owner{Name: r.account}
 	}
 	cd.Entry, err = d.allocator.Claim(d.ctx, pins.Write{}, cd.Entry, account.ClaimOf(r.owner()),
 		r.clusterPin())
@@ -162,7 +162,7 @@ func (d *draft) restoreClaims(cd *cidDraft) error {
 func (d *draft) dropReplaced(cd *cidDraft) error {
 	cd.released = true
 	for _, c := range cd.Claims {
-		id, ok := parseRequestID(strings.TrimPrefix(c.Owner, consensus.ForRequest))
+		id, ok := parseRequestID(strings.TrimPrefix(c.Owner, authz.ForRequest))
 		if !isRequest(c) || !ok {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/test/testkit"
@@ -28,17 +29,17 @@ func (r *rig) fillFor(account string, from, to int,
 		all = append(all, request{newRequestID(at(1_800_000_000, int64(n*n)*1000)), account, pin})
 		r.cluster.becomes(pin.Cid, pinstatus.Holder{Status: state})
 	}
-	testkit.Must(r.t, r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
+	testkit.Must(r.t, r.change(authz.AsOperator(r.t.Context()), func(d *draft) error {
 		return perItem(d.add)(all)
 	}))
 	return all
 }
 
-func (r *rig) listAs(who consensus.Owner, params string) PinResults {
+func (r *rig) listAs(who authz.Owner, params string) PinResults {
 	r.t.Helper()
 	q, err := parseQuery(mustValues(r.t, params))
 	testkit.Must(r.t, err)
-	found, err := r.Service.list(consensus.WithOwner(r.t.Context(), who), q)
+	found, err := r.Service.list(authz.WithOwner(r.t.Context(), who), q)
 	testkit.Must(r.t, err)
 	return found
 }
@@ -56,18 +57,18 @@ func leastAllocations(call func()) float64 {
 // A page costs the same with ten times as many requests, of its caller and of others.
 func TestCostOfAPage(t *testing.T) {
 	r := newRig(t)
-	tenant := consensus.Owner{Name: "user a", Confined: true, Tenant: true}
+	tenant := authz.Owner{Name: "user a", Confined: true, Tenant: true}
 	before := "before=" + at(1_800_000_000, 50*50*1000).Format(time.RFC3339Nano)
 	rows := []struct {
-		who    consensus.Owner
+		who    authz.Owner
 		params string
 	}{{tenant, ""}, {tenant, "status=failed"}, {tenant, before}, {tenant, "name=request 7"},
-		{consensus.Owner{}, every}, {consensus.Owner{}, "name=request 7"}}
+		{authz.Owner{}, every}, {authz.Owner{}, "name=request 7"}}
 	var small []float64
 	for _, size := range [][2]int{{0, 100}, {100, 1000}} {
 		r.fillFor(tenant.Name, size[0], size[1], clusterapi.TrackerStatusPinned)
 		for r.waiting() > size[0] {
-			_, err := r.settle(consensus.AsOperator(t.Context()))
+			_, err := r.settle(authz.AsOperator(t.Context()))
 			testkit.Must(t, err)
 		}
 		r.fillFor("user b", 1000+size[0], 1000+size[1], clusterapi.TrackerStatusPinError)
@@ -88,7 +89,7 @@ func TestCostOfSettling(t *testing.T) {
 	r.fillFor("", stuck, stuck+3, clusterapi.TrackerStatusPinned)
 	for range 5 {
 		asked := r.cluster.queries()
-		waiting, err := r.settle(consensus.AsOperator(t.Context()))
+		waiting, err := r.settle(authz.AsOperator(t.Context()))
 		if asked = r.cluster.queries() - asked; err != nil || !waiting || asked > 100 {
 			t.Errorf("a run asked about %d CIDs; waiting: %t, %v", asked, waiting, err)
 		}
@@ -108,9 +109,9 @@ func TestIndexAgreesWithRecords(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	random, r := rand.New(rand.NewPCG(seed, 0)), newRig(t)
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	var all []request
-	for i, account := range []string{"", "user a", "user b", consensus.Anybody} {
+	for i, account := range []string{"", "user a", "user b", authz.Anybody} {
 		all = append(all, r.fillFor(account, 10*i, 10*i+8, clusterapi.TrackerStatusPinned)...)
 		all = append(all, r.fillFor(account, 10*i+8, 10*i+10, clusterapi.TrackerStatusPinning)...)
 	}
@@ -132,7 +133,7 @@ func TestIndexAgreesWithRecords(t *testing.T) {
 		_, err := r.settle(ctx)
 		testkit.Must(t, err)
 	}
-	_, err := r.HandOver(ctx, "user b", consensus.Owner{Name: "user a"})
+	_, err := r.HandOver(ctx, "user b", authz.Owner{Name: "user a"})
 	testkit.Must(t, err)
 	r.compareLists(all[random.IntN(len(all))])
 }
@@ -141,7 +142,7 @@ func TestIndexAgreesWithRecords(t *testing.T) {
 func (r *rig) compareLists(from request) {
 	r.t.Helper()
 	index, created := r.index, record{request: from}.created().Format(time.RFC3339Nano)
-	for _, who := range []consensus.Owner{{}, {Name: "user a", Confined: true, Tenant: true},
+	for _, who := range []authz.Owner{{}, {Name: "user a", Confined: true, Tenant: true},
 		{Name: "user b", Confined: true}} {
 		for _, params := range []string{"", every, "status=failed", "status=pinning,pinned&limit=3",
 			"before=" + created, every + "after=" + created, "name=" + from.pin.Name,

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/peer"
@@ -16,7 +16,7 @@ type Options struct {
 	// Without them no site may.
 	HTTPHeaders map[string][]string
 	// Owner returns the account with an ID, with its quota.
-	Owner func(account string) consensus.Owner
+	Owner func(account string) authz.Owner
 	// AllPins shows the caller's pins from other APIs as read-only requests.
 	AllPins bool
 	Logger  *slog.Logger

@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
@@ -49,7 +50,7 @@ func newRig(t testing.TB) *rig {
 	cluster := &fakeCluster{pins: c.Local(), states: make(map[clusterapi.Cid]pinstatus.Holder),
 		id: h.ID()}
 	s := newService(c, cluster, cluster, Options{Logger: slog.New(slog.DiscardHandler),
-		Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
+		Owner: func(id string) authz.Owner { return authz.Owner{Name: id} }})
 	return &rig{Service: s, Consensus: c, t: t, cluster: cluster, handler: s.Handler()}
 }
 
@@ -134,7 +135,7 @@ type response struct {
 // ask sends a request to the API.
 func (r *rig) ask(method, path, body string, header ...string) response {
 	r.t.Helper()
-	req := httptest.NewRequestWithContext(consensus.AsOperator(r.t.Context()), method, path,
+	req := httptest.NewRequestWithContext(authz.AsOperator(r.t.Context()), method, path,
 		strings.NewReader(body))
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
@@ -191,11 +192,11 @@ func ids(l PinResults) []string {
 // pinned returns the pin of a CID. It is undefined if there is none.
 func (r *rig) pinned(c clusterapi.Cid) clusterapi.Pin {
 	r.t.Helper()
-	pins, err := r.Pins(consensus.AsOperator(r.t.Context()))
+	pins, err := r.Pins(authz.AsOperator(r.t.Context()))
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	pin, err := pins.Get(consensus.AsOperator(r.t.Context()), c)
+	pin, err := pins.Get(authz.AsOperator(r.t.Context()), c)
 	if err != nil {
 		return clusterapi.Pin{}
 	}
@@ -205,7 +206,7 @@ func (r *rig) pinned(c clusterapi.Cid) clusterapi.Pin {
 // commit changes the pinset like other APIs.
 func (r *rig) commit(ops ...pinset.Op) {
 	r.t.Helper()
-	if done, err := r.Commit(consensus.AsOperator(r.t.Context()), consensus.CommitOptions{},
+	if done, err := r.Commit(authz.AsOperator(r.t.Context()), consensus.CommitOptions{},
 		ops...); err != nil || done.Errs[0] != nil {
 		r.t.Fatalf("commit: %v, %v", done.Errs, err)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -83,7 +83,7 @@ func (l *listing) addWithStatus(ctx context.Context, page []record, wanted statu
 // filter returns the records that the caller may see, and whose name and metadata match.
 func (l *listing) filter(ctx context.Context, page []record) ([]record, error) {
 	var found []record
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	for _, r := range page {
 		if who.Confined { // the account is in the undecoded part
 			whole, err := l.withAccount(ctx, r)

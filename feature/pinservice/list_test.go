@@ -9,7 +9,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -21,7 +21,7 @@ func (r *rig) fill(times ...time.Time) []string {
 		made = append(made,
 			request{id: newRequestID(at), pin: Pin{Cid: cidOf(r.t, n), Name: fmt.Sprint("request ", n)}})
 	}
-	err := r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
+	err := r.change(authz.AsOperator(r.t.Context()), func(d *draft) error {
 		for _, m := range made {
 			if err := d.add(m); err != nil {
 				return err
@@ -92,7 +92,7 @@ func TestFilters(t *testing.T) {
 	second := r.list(every + "limit=1000").Results[10] // "file 1"
 	for _, settled := range []bool{false, true} {
 		if settled {
-			if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
+			if _, err := r.settle(authz.AsOperator(t.Context())); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -134,7 +134,7 @@ func TestWhatIsHeldIsNotAskedAgain(t *testing.T) {
 	if got := r.list(""); got.Count != 9 || r.cluster.queries() != before+10 {
 		t.Errorf("%d are pinned, %d queries", got.Count, r.cluster.queries()-before)
 	}
-	if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
+	if _, err := r.settle(authz.AsOperator(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	before = r.cluster.queries()

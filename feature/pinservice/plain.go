@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -35,7 +36,7 @@ func claimTime(p clusterapi.Pin) time.Time {
 
 // searchPlain adds the matching plain claims. Without a filter by CID it reads all of them.
 func (l *listing) searchPlain(ctx context.Context) error {
-	own, err := l.state.PinsOf(ctx, consensus.OwnerOf(ctx).Name)
+	own, err := l.state.PinsOf(ctx, authz.OwnerOf(ctx).Name)
 	if err != nil {
 		return err
 	}
@@ -69,7 +70,7 @@ func (s *Service) findPlain(ctx context.Context, id string) (record, error) {
 	if err != nil || !s.allPins {
 		return record{}, errNoRequest
 	}
-	own, err := s.state.PinsOf(ctx, consensus.OwnerOf(ctx).Name)
+	own, err := s.state.PinsOf(ctx, authz.OwnerOf(ctx).Name)
 	if err != nil {
 		return record{}, err
 	}

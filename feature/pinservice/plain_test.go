@@ -11,7 +11,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/test/testkit"
@@ -33,18 +33,18 @@ func (r *rig) claimOp(owner string, n int) pinset.Op {
 // Each caller sees only its own plain claims, with its own options.
 func TestPlainClaimsAreListed(t *testing.T) {
 	r := newRig(t)
-	operator, admin := consensus.Owner{}, consensus.Owner{Name: "user admin"}
-	ann := consensus.Owner{Name: "user ann", Confined: true}
-	tenant := consensus.Owner{Name: "user bob", Confined: true, Tenant: true}
+	operator, admin := authz.Owner{}, authz.Owner{Name: "user admin"}
+	ann := authz.Owner{Name: "user ann", Confined: true}
+	tenant := authz.Owner{Name: "user bob", Confined: true, Tenant: true}
 	for n, owners := range [][]string{
-		{""}, {"", ann.Name, tenant.Name}, {ann.Name}, {consensus.ForBucket + "b"}, {""},
+		{""}, {"", ann.Name, tenant.Name}, {ann.Name}, {authz.ForBucket + "b"}, {""},
 	} {
 		for _, owner := range owners {
 			r.commit(r.claimOp(owner, n))
 		}
 	}
 	r.post(pintest.Cid(4), "request")
-	_, err := r.settle(consensus.AsOperator(t.Context()))
+	_, err := r.settle(authz.AsOperator(t.Context()))
 	testkit.Must(t, err)
 	r.cluster.becomes(pintest.Cid(4), pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 	if got := r.list(every); got.Count != 1 {
@@ -54,7 +54,7 @@ func TestPlainClaimsAreListed(t *testing.T) {
 	r.allPins = true
 	cid := func(n int) string { return "cid=" + pintest.Cid(n).String() + "&" }
 	for _, c := range []struct {
-		who          consensus.Owner
+		who          authz.Owner
 		params, want string
 	}{
 		{operator, every, "of ,of ,of ,request"},

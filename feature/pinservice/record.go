@@ -13,6 +13,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -71,7 +72,7 @@ func parseTimeKey(s string) (micros int64, err error) {
 // request is one request to pin.
 type request struct {
 	id      requestID
-	account string // the request's owner; see consensus.Owner.May
+	account string // the request's owner; see authz.Owner.May
 	pin     Pin
 }
 
@@ -97,7 +98,7 @@ func (r request) encode() ([]byte, error) {
 		b = append(binary.AppendUvarint(b, uint64(len(field))), field...)
 	}
 	more := recordRest{Origins: r.pin.Origins, Meta: r.pin.Meta}
-	if r.account != consensus.Anybody {
+	if r.account != authz.Anybody {
 		more.Account = &r.account
 	}
 	rest, err := encodeJSON(more)
@@ -171,7 +172,7 @@ func (r record) decodeRest() (record, error) {
 	}
 	r.pin.Origins = rest.Origins
 	r.pin.Meta = rest.Meta
-	r.account = consensus.Anybody
+	r.account = authz.Anybody
 	if rest.Account != nil {
 		r.account = *rest.Account
 	}

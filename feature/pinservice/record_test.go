@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -32,7 +33,7 @@ func fullRequest(t testing.TB) request {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return request{id: id, account: consensus.Anybody, pin: Pin{
+	return request{id: id, account: authz.Anybody, pin: Pin{
 		Cid: c, Name: "a <name> ü", Meta: map[string]string{"k": "v&"},
 		Origins: []clusterapi.Multiaddr{
 			multiaddr(t,

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
@@ -22,7 +23,7 @@ import (
 // Kind implements pins.Resource.
 func (*Service) Kind() pins.Kind {
 	return pins.Kind{Name: "requests", Singular: "a request of the pinning service",
-		ClaimPrefix: consensus.ForRequest}
+		ClaimPrefix: authz.ForRequest}
 }
 
 // Roots implements pins.Resource. It includes failed requests, which have lost their claims.
@@ -55,7 +56,7 @@ func (s *Service) RestoreRules(context.Context, restore.Source) (restore.Rules, 
 
 // hasRequest reports whether a claim has a request. An unreadable request counts.
 func (s *Service) hasRequest(ctx context.Context, c pinset.Claim) bool {
-	id, ok := parseRequestID(strings.TrimPrefix(c.Owner, consensus.ForRequest))
+	id, ok := parseRequestID(strings.TrimPrefix(c.Owner, authz.ForRequest))
 	if !ok || !isRequest(c) {
 		return false
 	}
@@ -66,8 +67,8 @@ func (s *Service) hasRequest(ctx context.Context, c pinset.Claim) bool {
 // HandOver gives the requests of an account to another one, and counts them. Their claims move with
 // the account's other pins.
 func (s *Service) HandOver(ctx context.Context, from string,
-	to consensus.Owner) (moved int, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	to authz.Owner) (moved int, err error) {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
 	const batchSize = 32 // a log entry fits this many requests of the largest size
@@ -105,7 +106,7 @@ func (s *Service) handOver(ctx context.Context, some []record, from, to string) 
 // change commits the draft that build completes. The owner of ctx pays, unless build names another
 // payer with pins.CheckPayer.
 func (s *Service) change(ctx context.Context, build func(*draft) error) error {
-	return pins.FollowPayer(consensus.OwnerOf(ctx), func(payer consensus.Owner) error {
+	return pins.FollowPayer(authz.OwnerOf(ctx), func(payer authz.Owner) error {
 		_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 			reader, err := s.state.Pins(ctx)
 			if err != nil {
@@ -125,7 +126,7 @@ func (s *Service) change(ctx context.Context, build func(*draft) error) error {
 type draft struct {
 	*Service
 	ctx   context.Context
-	payer consensus.Owner
+	payer authz.Owner
 	pins  consensus.PinReader
 	ops   []pinset.Op
 	cids  []*cidDraft

@@ -3,22 +3,22 @@ package pinservice
 import (
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // A replacement that began before the hand-over of its request is charged to the new owner.
 func TestReplacementDuringHandOver(t *testing.T) {
-	r, admin := newRig(t), consensus.AsOperator(t.Context())
-	old, err := r.create(consensus.WithOwner(admin, consensus.Owner{Name: "giver"}),
+	r, admin := newRig(t), authz.AsOperator(t.Context())
+	old, err := r.create(authz.WithOwner(admin, authz.Owner{Name: "giver"}),
 		Pin{Cid: cidOf(t, 1)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.owner = func(id string) consensus.Owner { // runs between the lookup and the commit
-		if _, err := r.HandOver(admin, "giver", consensus.Owner{Name: "heir"}); err != nil {
+	r.owner = func(id string) authz.Owner { // runs between the lookup and the commit
+		if _, err := r.HandOver(admin, "giver", authz.Owner{Name: "heir"}); err != nil {
 			t.Error(err)
 		}
-		return consensus.Owner{Name: id, MaxPins: 9}
+		return authz.Owner{Name: id, MaxPins: 9}
 	}
 	if _, err := r.replace(admin, old.id, Pin{Cid: cidOf(t, 2)}); err != nil {
 		t.Fatal(err)

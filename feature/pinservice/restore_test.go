@@ -5,16 +5,16 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
 // After a forced restore a request has both its record and its claim, or neither.
 func TestRequestDuringARestore(t *testing.T) {
-	p, ctx := peertest.Start(t, nil), consensus.AsOperator(t.Context())
+	p, ctx := peertest.Start(t, nil), authz.AsOperator(t.Context())
 	s := newService(p.Replicated(), p.API(), p.Pinset().Allocator, Options{
 		Logger: slog.New(slog.DiscardHandler),
-		Owner:  func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
+		Owner:  func(id string) authz.Owner { return authz.Owner{Name: id} }})
 	if err := p.Pinset().Resources.Register(s); err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -56,7 +57,7 @@ type Service struct {
 	allocator Allocator
 	logger    *slog.Logger
 	headers   map[string][]string
-	owner     func(account string) consensus.Owner
+	owner     func(account string) authz.Owner
 	allPins   bool
 	markers   records.Table[[]byte] // by CID, see markerSpace
 	refusals  records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys

@@ -9,7 +9,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -30,7 +30,7 @@ func (r *rig) waiting() int {
 // The leader settles held pins by itself, and a follower does not.
 func TestSettling(t *testing.T) {
 	r := newRig(t)
-	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 	served := make(chan error, 1)
 	go func() { served <- leadertask.Serve(ctx, r, slog.New(slog.DiscardHandler), r.SettleTask()) }()
 	late := cidOf(t, 1)
@@ -47,7 +47,7 @@ func TestSettling(t *testing.T) {
 	asked := r.cluster.queries()
 	r.post(cidOf(t, 3), "")
 	testkit.Eventually(t, timeout, "the follower looks on", func() bool {
-		now, err := r.NextValues(consensus.AsOperator(t.Context()), space.PSA, 0)
+		now, err := r.NextValues(authz.AsOperator(t.Context()), space.PSA, 0)
 		return err == nil && now > 0
 	})
 	cancel()

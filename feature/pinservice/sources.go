@@ -3,7 +3,7 @@ package pinservice
 import (
 	"context"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -24,7 +24,7 @@ type requestIndex interface {
 // search adds all matches.
 func (l *listing) search(ctx context.Context) error {
 	indexed, err := l.index.HasRequestIndex(ctx)
-	switch who := consensus.OwnerOf(ctx); {
+	switch who := authz.OwnerOf(ctx); {
 	case err != nil:
 		return err
 	case !indexed || len(l.q.cids) > 0:

@@ -3,7 +3,7 @@ package s3
 import (
 	"errors"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
@@ -57,7 +57,7 @@ func testAccessBlock(c caller) {
 	bob.do("GET /a").denied()
 	c.do("GET /a").shows(200, hello)
 	c.put("b", hello).hidesCid()
-	err := c.stored().SetKind(consensus.AsOperator(c.t.Context()), buckets.OnIPFS)
+	err := c.stored().SetKind(authz.AsOperator(c.t.Context()), buckets.OnIPFS)
 	if !errors.Is(err, buckets.ErrBlocked) {
 		c.t.Errorf("put a restricted bucket on IPFS: got %v", err)
 	}

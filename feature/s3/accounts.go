@@ -12,7 +12,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/versity/versitygw/auth"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -23,7 +23,7 @@ const importedPrefix = accounts.KindS3 + " "
 // principal returns the name of an account in policies and grants: its ID, or its imported access
 // key.
 func principal(account string) string {
-	return strings.TrimPrefix(cmp.Or(account, consensus.ByCluster), importedPrefix)
+	return strings.TrimPrefix(cmp.Or(account, authz.ByCluster), importedPrefix)
 }
 
 // iam implements the part of auth.IAMService that requests need.

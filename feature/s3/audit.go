@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/request"
@@ -22,8 +22,8 @@ func (c *call) auditContext(account, credential string) context.Context {
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
 		return c.ctx
 	}
-	action := &consensus.Action{Source: accounts.SourceOf(c.r, credential), What: c.summary()}
-	return consensus.WithAction(consensus.WithActor(c.ctx, account), action)
+	action := &authz.Action{Source: accounts.SourceOf(c.r, credential), What: c.summary()}
+	return authz.WithAction(authz.WithActor(c.ctx, account), action)
 }
 
 // summary returns the request in the form "PUT s3://photos?policy".
@@ -68,7 +68,7 @@ func PathWithoutKey(r *http.Request, domain string) string {
 func (c *call) logKeyUnlessPrivate(b *buckets.Bucket) {
 	if !b.HadPrivate && c.r.Header.Get(encryptionHeader) == "" {
 		request.SetPath(c.ctx, c.r.URL.Path)
-	} else if action := consensus.ActionOf(c.ctx); action != nil && c.Target(c.r) == "object" {
+	} else if action := authz.ActionOf(c.ctx); action != nil && c.Target(c.r) == "object" {
 		action.What = c.r.Method + " s3://" + b.Name + "/"
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/testkit"
@@ -29,7 +29,7 @@ func (c caller) setPolicy(statements ...string) {
 // storeUnchecked stores a document as an earlier release did.
 func (c caller) storeUnchecked(kind, document string) {
 	c.t.Helper()
-	testkit.Must(c.t, c.stored().Change(consensus.AsOperator(c.t.Context()),
+	testkit.Must(c.t, c.stored().Change(authz.AsOperator(c.t.Context()),
 		func(s *buckets.Settings) error {
 			s.Documents[kind] = strings.ReplaceAll(document, "BUCKET", c.bucket)
 			return nil
@@ -104,7 +104,7 @@ func testPolicies(c caller) {
 func (c caller) checkOtherAPIs(want map[string]int) {
 	c.t.Helper()
 	b := c.stored()
-	ctx := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: b.Account, Confined: true})
+	ctx := authz.WithOwner(c.t.Context(), authz.Owner{Name: b.Account, Confined: true})
 	may, err := b.Permission(httptest.NewRequestWithContext(ctx, "GET", "/", nil))
 	testkit.Must(c.t, err)
 	for key, status := range want {

@@ -12,6 +12,7 @@ import (
 	"github.com/versity/versitygw/s3err"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/request"
@@ -67,7 +68,7 @@ func (c *call) account() auth.Account {
 // asAnonymous returns the context of a request until admit knows its key. An anonymous caller owns
 // nothing, and may do only what a bucket's policy or grants allow to everybody.
 func asAnonymous(ctx context.Context) context.Context {
-	return consensus.WithOwner(ctx, consensus.Owner{Name: "anonymous", Confined: true, Tenant: true})
+	return authz.WithOwner(ctx, authz.Owner{Name: "anonymous", Confined: true, Tenant: true})
 }
 
 // admit applies the limits of the request's key, which no policy lifts.
@@ -82,7 +83,7 @@ func (c *call) admit(bucket string) (err error) {
 			return err
 		}
 		c.ctx = c.auditContext(c.key.Owner.Name, accounts.KindS3+" "+id)
-		c.ctx = consensus.WithOwner(c.ctx, c.key.Owner)
+		c.ctx = authz.WithOwner(c.ctx, c.key.Owner)
 		request.SetAccount(c.ctx, principal(c.key.Owner.Name))
 		if c.firstBucket != nil { // versitygw has looked for its CORS rules
 			c.logKeyUnlessPrivate(c.firstBucket)

@@ -12,7 +12,7 @@ import (
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3err"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -50,14 +50,14 @@ func (Documents) Check(kind, document string) error {
 
 // Permission implements buckets.Documents. As in the S3 API, no policy binds an administrator.
 func (d Documents) Permission(r *http.Request, b *buckets.Bucket) (buckets.Permission, error) {
-	if b.Documents[docPolicy] == "" || !consensus.OwnerOf(r.Context()).Confined {
+	if b.Documents[docPolicy] == "" || !authz.OwnerOf(r.Context()).Confined {
 		return func(buckets.AccessRequest) error { return nil }, nil
 	}
 	policy, err := ownersPolicy(b)
 	if err != nil {
 		return nil, fmt.Errorf("read the policy of bucket %s: %w", b.Name, err)
 	}
-	who := auth.Account{Access: principal(consensus.OwnerOf(r.Context()).Name), Role: auth.RoleUser}
+	who := auth.Account{Access: principal(authz.OwnerOf(r.Context()).Name), Role: auth.RoleUser}
 	return func(act buckets.AccessRequest) error {
 		ctx := d.app.AcquireCtx(d.conditionsOf(r, act.List))
 		defer d.app.ReleaseCtx(ctx)

@@ -3,7 +3,7 @@ package s3
 import (
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -34,7 +34,7 @@ func (r response) hidesCid() response {
 
 func (c caller) storedObject(key string) buckets.Object {
 	c.t.Helper()
-	o, err := c.stored().Get(consensus.AsOperator(c.t.Context()), key, "")
+	o, err := c.stored().Get(authz.AsOperator(c.t.Context()), key, "")
 	testkit.Must(c.t, err)
 	return o
 }
@@ -77,7 +77,7 @@ func testEncryption(c caller) {
 	site.send("PUT ?encryption", encryptionWith(aes)).is(409, "is a website")
 	site.send("PUT /a", hello, encrypted).is(409, "is a website")
 	site.do("GET ?encryption").fails(404, absent)
-	name, err := site.stored().Website(consensus.AsOperator(c.t.Context()))
+	name, err := site.stored().Website(authz.AsOperator(c.t.Context()))
 	const emptyFolder = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 	if err != nil || name.Current().Cid != emptyFolder {
 		c.t.Errorf("got the website %+v, %v, want none of the private object", name.Current(), err)

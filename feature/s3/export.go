@@ -13,7 +13,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
@@ -54,7 +54,7 @@ func (ex Exporter) EachObject(ctx context.Context, f func(ExportedObject, error)
 
 func eachObjectOf(ctx context.Context, b *buckets.Bucket,
 	f func(ExportedObject, error) error) error {
-	of := ExportedObject{Account: b.Account, Claim: consensus.ForBucket + b.ID}
+	of := ExportedObject{Account: b.Account, Claim: authz.ForBucket + b.ID}
 	changing, err := b.KindProgress(ctx)
 	unsettled := changing != nil || err != nil // an error matters only for a private bucket
 	for o, err := range b.Current(ctx) {
@@ -106,13 +106,13 @@ func Redact(as clusterapi.PinOptions) (clusterapi.PinOptions, error) {
 	if as.Metadata[sealedMeta] == unfinishedMarker {
 		return clusterapi.PinOptions{}, fmt.Errorf("%s: %w", bucket, buckets.ErrChanging)
 	}
-	return clusterapi.PinOptions{Name: consensus.PrivatePin + "s3://" + bucket,
+	return clusterapi.PinOptions{Name: authz.PrivatePin + "s3://" + bucket,
 		Metadata: map[string]string{sealedMeta: as.Metadata[sealedMeta]}}, nil
 }
 
 // IsRedacted reports whether a pin is the description of a private object.
 func IsRedacted(as clusterapi.PinOptions) bool {
-	return strings.HasPrefix(as.Name, consensus.PrivatePin) && as.Metadata[sealedMeta] != ""
+	return strings.HasPrefix(as.Name, authz.PrivatePin) && as.Metadata[sealedMeta] != ""
 }
 
 func headersOf(o buckets.Object) map[string]string {
@@ -236,7 +236,7 @@ func (ex Exporter) bucketFor(ctx context.Context, name string, kind buckets.Kind
 	if err != nil {
 		return nil, err
 	}
-	if !consensus.OwnerOf(ctx).May(consensus.Change, consensus.KindClaim, b.Account) {
+	if !authz.OwnerOf(ctx).May(authz.Change, authz.KindClaim, b.Account) {
 		return nil, foreignBucket(name)
 	}
 	return b, nil
@@ -277,7 +277,7 @@ func (e ExportedObject) putIfAbsent(ctx context.Context, b *buckets.Bucket, o bu
 			return Earlier, nil
 		}
 	}
-	if b.Account != consensus.OwnerOf(ctx).Name && e.Claim != consensus.ForBucket+b.ID {
+	if b.Account != authz.OwnerOf(ctx).Name && e.Claim != authz.ForBucket+b.ID {
 		return Absent, foreignBucket(b.Name)
 	}
 	if taken != nil || from == nil {

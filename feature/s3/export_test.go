@@ -7,7 +7,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -19,7 +19,7 @@ func testExport(c caller) {
 	tag := c.do("HEAD /a").header.Get("Etag")
 
 	exporter, account := Exporter{c.Buckets()}, c.stored().Account
-	asAnn := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: account, Confined: true})
+	asAnn := authz.WithOwner(c.t.Context(), authz.Owner{Name: account, Confined: true})
 	var pin clusterapi.PinOptions
 	testkit.Must(c.t, exporter.EachObject(asAnn, func(o ExportedObject, err error) error {
 		if o.Options.Name == "s3://export/a" && o.Account == account && o.Cid == helloCID {
@@ -49,7 +49,7 @@ func testExport(c caller) {
 	c.do("GET /b").shows(200, hello).is(200, headers...).is(200, "Etag: "+tag)
 	c.do("GET /b?tagging").lists("Key|Value", "k v w l x")
 
-	asBob := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: "bob", Confined: true})
+	asBob := authz.WithOwner(c.t.Context(), authz.Owner{Name: "bob", Confined: true})
 	object := ExportedObject{Options: pin}
 	if _, err := exporter.AdoptObject(asBob, object, strings.NewReader(hello)); err == nil {
 		c.t.Error("an object was adopted into the bucket of another account")

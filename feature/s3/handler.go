@@ -16,7 +16,7 @@ import (
 	"github.com/versity/versitygw/s3api/middlewares"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/httpserver"
@@ -109,7 +109,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c := &call{Handler: h, ctx: asAnonymous(r.Context()), w: w, r: r, header: w.Header(),
 		region: h.defaultRegion, body: body{from: r.Body, left: maxDocument}}
-	c.ctx = c.auditContext(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
+	c.ctx = c.auditContext(authz.Anybody, accounts.KindAnybody) // until admit finds a key
 	defer c.releaseMemory()
 	defer c.releaseMeteredPlace()
 	err := c.convert()

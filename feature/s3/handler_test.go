@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/test/testkit"
@@ -93,8 +93,8 @@ func testProxies(c caller) {
 		behind.do("GET /a", headers...).is(row.want)
 		behind.follow("GET /a?x-amz-checksum-mode=ENABLED", "", headers...).is(row.want)
 
-		r := c.request("GET", "", headers...).WithContext(consensus.WithOwner(c.t.Context(),
-			consensus.Owner{Name: c.stored().Account, Confined: true}))
+		r := c.request("GET", "", headers...).WithContext(authz.WithOwner(c.t.Context(),
+			authz.Owner{Name: c.stored().Account, Confined: true}))
 		r.RemoteAddr = "127.0.0.1:1"
 		may, err := NewDocuments(proxies).Permission(r, c.stored())
 		testkit.Must(c.t, err)

@@ -23,7 +23,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/sites"
@@ -118,7 +118,7 @@ func (c caller) withNewBucket(suffix string, headers ...string) caller {
 // stored returns the caller's bucket as the store has it.
 func (c caller) stored() *buckets.Bucket {
 	c.t.Helper()
-	b, err := c.Buckets().Bucket(consensus.AsOperator(c.t.Context()), c.bucket)
+	b, err := c.Buckets().Bucket(authz.AsOperator(c.t.Context()), c.bucket)
 	testkit.Must(c.t, err)
 	return b
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -172,7 +172,7 @@ func (p *laggingPair) run(t *testing.T, races []lagRace) {
 		sender.server = p.member
 		sender.do("HEAD") // fills the member's caches
 	}
-	testkit.Must(t, p.member.peer.Replicated().Lease().Renew(consensus.AsOperator(t.Context())))
+	testkit.Must(t, p.member.peer.Replicated().Lease().Renew(authz.AsOperator(t.Context())))
 
 	var running sync.WaitGroup
 	defer running.Wait()

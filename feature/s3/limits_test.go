@@ -12,7 +12,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -186,7 +186,7 @@ func testKeyOptions(c caller) {
 			}
 		}
 		earlier := records.NewTable[json.RawMessage](c.peer.Replicated(), "access/s3/")
-		_, err := earlier.Get(consensus.AsOperator(c.t.Context()), key.ID)
+		_, err := earlier.Get(authz.AsOperator(c.t.Context()), key.ID)
 		if (err != nil) != step.strict {
 			c.t.Errorf("after %s: an earlier release reads the key with the error %v", step.change, err)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/proxy/fault"
@@ -16,8 +16,8 @@ import (
 
 // asOwner returns the context of the bucket's owner.
 func (c caller) asOwner() context.Context {
-	return consensus.WithOwner(c.t.Context(),
-		consensus.Owner{Name: c.stored().Account, Confined: true})
+	return authz.WithOwner(c.t.Context(),
+		authz.Owner{Name: c.stored().Account, Confined: true})
 }
 
 func (c caller) withPrivateBucket(suffix string) caller {
@@ -98,7 +98,7 @@ func testShareEnds(c caller) {
 			c.do("DELETE /a").is(204)
 		},
 		"given": func(c caller, _ shares.Link) {
-			testkit.Must(c.t, c.stored().Give(consensus.AsOperator(c.t.Context()), c.bob.Account))
+			testkit.Must(c.t, c.stored().Give(authz.AsOperator(c.t.Context()), c.bob.Account))
 		},
 		"removed": func(c caller, _ shares.Link) {
 			c.do("DELETE /a").is(204)
@@ -140,7 +140,7 @@ func (c caller) rewriteObjects() {
 			if !strings.Contains(string(d.Name), "kind") {
 				return true
 			}
-			more, err := d.Do(consensus.AsOperator(c.t.Context()))
+			more, err := d.Do(authz.AsOperator(c.t.Context()))
 			return !more && err == nil
 		})
 	}
@@ -148,7 +148,7 @@ func (c caller) rewriteObjects() {
 
 func (c caller) expectSwept(link shares.Link, gone bool) {
 	c.t.Helper()
-	ctx := consensus.AsOperator(c.t.Context())
+	ctx := authz.AsOperator(c.t.Context())
 	_, err := c.Shares().LeaderTask().Do(ctx)
 	testkit.Must(c.t, err)
 	stored, err := c.peer.Replicated().Values(ctx, "share/"+link.ID)

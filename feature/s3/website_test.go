@@ -6,7 +6,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -23,7 +23,7 @@ func testWebsiteSettings(c caller) {
 	configure(index, element("Unknown", "a")).is(501, "Unknown")
 	c.do("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
 
-	ctx := consensus.AsOperator(c.t.Context())
+	ctx := authz.AsOperator(c.t.Context())
 	c.put("error.html", hello)
 	var name api.Name
 	ownPage := element("ErrorDocument", element("Key", "error.html"))

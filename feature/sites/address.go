@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -61,14 +61,14 @@ func (s *Sites) checkFree(ctx context.Context, a *attempt, address string) error
 	if slices.Contains(a.after.Hosts, address) {
 		used = domains.WWWCounterpart(address)
 	}
-	other, err := s.find(consensus.AsOperator(ctx), used)
+	other, err := s.find(authz.AsOperator(ctx), used)
 	if err != nil {
 		return err
 	}
 	if other.IPNS == "" || other.IPNS == a.after.IPNS {
 		return nil
 	}
-	if !other.allows(ctx, consensus.Change) || used == address && other.exists() {
+	if !other.allows(ctx, authz.Change) || used == address && other.exists() {
 		return errTaken(address)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -108,7 +108,7 @@ func TestPreviews(t *testing.T) {
 func TestNameOutgrowsItsRecord(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	owner := consensus.WithOwner(p.admin, consensus.Owner{Name: "dora", MaxPins: 100})
+	owner := authz.WithOwner(p.admin, authz.Owner{Name: "dora", MaxPins: 100})
 	n := p.change(owner, "site", api.NameRequest{Cid: p.content("a"), Preview: true, Keep: new(100)})
 	const published = 42
 	file := strings.Repeat("&", 255) // six bytes each in JSON
@@ -131,8 +131,8 @@ func TestTokenForOneName(t *testing.T) {
 	p.change(p.alice, "site", api.NameRequest{Cid: first})
 	p.change(p.alice, "site", api.NameRequest{Label: "shop"})
 	p.change(p.alice, "other", api.NameRequest{Cid: first})
-	token := consensus.WithOwner(p.admin,
-		consensus.Owner{Name: "ci", Confined: true, Publishes: "site"})
+	token := authz.WithOwner(p.admin,
+		authz.Owner{Name: "ci", Confined: true, Publishes: "site"})
 	p.change(token, "site", api.NameRequest{Cid: second})
 	p.counts("alice", 2)
 	p.refuses(token, 409, "other", api.NameRequest{Cid: second})

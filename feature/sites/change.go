@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/boxo/path"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
@@ -66,7 +66,7 @@ func (s *Sites) ChangeWith(ctx context.Context, address string, b api.NameReques
 	c.ChangeOptions = o
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
-		if !c.target.allows(ctx, consensus.Change) { // the share may have ended during the upload
+		if !c.target.allows(ctx, authz.Change) { // the share may have ended during the upload
 			if err := s.checkEditor(ctx, *n); err != nil {
 				return err
 			}
@@ -122,7 +122,7 @@ func (s *Sites) Remove(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	if !c.target.allows(ctx, consensus.Change) {
+	if !c.target.allows(ctx, authz.Change) {
 		return s.errOwnerOnly(c.target.Site)
 	}
 	c.edit = func(_ context.Context, n *keys.Site) error {
@@ -144,7 +144,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	}
 	c := change{target: n, account: n.Account, record: ops}
 	if len(ops) > 1 { // the extra ops make the caller the owner
-		c.account = consensus.OwnerOf(ctx).Name
+		c.account = authz.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)
 	stamp := s.stamp(ctx)
@@ -196,14 +196,14 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 			return change{}, err
 		}
 		n.Label = address
-		n.Account = consensus.OwnerOf(ctx).Name
+		n.Account = authz.OwnerOf(ctx).Name
 	}
 	switch {
-	case !create && !(n.exists() && n.allows(ctx, consensus.See)):
+	case !create && !(n.exists() && n.allows(ctx, authz.See)):
 		return change{}, notFound(address)
-	case !n.allows(ctx, consensus.See):
+	case !n.allows(ctx, authz.See):
 		return change{}, errTaken(address)
-	case !n.allows(ctx, consensus.Change):
+	case !n.allows(ctx, authz.Change):
 		if err := s.checkEditor(ctx, n.Site); err != nil {
 			return change{}, err
 		}
@@ -214,11 +214,11 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 // admit refuses a request before its content is fetched. It checks the rights for the name's
 // settings; begin has checked the right to change its content.
 func (s *Sites) admit(ctx context.Context, n name, r request) error {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	switch {
 	case who.Publishes != "" && (r.NeedsOwner() || r.SPA != nil && r.Cid == ""):
 		return forbidden("this token may only publish versions of %s", who.Publishes)
-	case r.NeedsOwner() && !n.allows(ctx, consensus.Change):
+	case r.NeedsOwner() && !n.allows(ctx, authz.Change):
 		return s.errOwnerOnly(n.Site)
 	case who.Tenant && r.Account != "":
 		return forbidden("only an administrator can hand a name over to another tenant")

@@ -10,7 +10,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -158,17 +158,17 @@ func TestCheckRefusesLikeAChange(t *testing.T) {
 	content := p.content("first")
 	p.change(p.alice, "site", api.NameRequest{Cid: content})
 	for _, c := range []struct {
-		who     consensus.Owner
+		who     authz.Owner
 		request api.NameRequest
 		want    []int
 	}{
-		{consensus.OwnerOf(p.bob), api.NameRequest{Cid: content},
+		{authz.OwnerOf(p.bob), api.NameRequest{Cid: content},
 			[]int{http.StatusForbidden, http.StatusConflict}},
-		{consensus.OwnerOf(p.alice), api.NameRequest{Title: "Site"}, []int{http.StatusBadRequest}},
-		{consensus.OwnerOf(p.alice), api.NameRequest{Cid: content, Over: api.OverNothing},
+		{authz.OwnerOf(p.alice), api.NameRequest{Title: "Site"}, []int{http.StatusBadRequest}},
+		{authz.OwnerOf(p.alice), api.NameRequest{Cid: content, Over: api.OverNothing},
 			[]int{http.StatusConflict}},
 	} {
-		_, err := p.sites.Check(consensus.WithOwner(t.Context(), c.who), "site", c.request)
+		_, err := p.sites.Check(authz.WithOwner(t.Context(), c.who), "site", c.request)
 		if !slices.Contains(c.want, httperr.Status(err)) {
 			t.Errorf("%s, %+v: %v, want status %v", c.who.Name, c.request, err, c.want)
 		}

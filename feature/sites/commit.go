@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -70,7 +71,7 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 		st = next
 		return st.uses(), st.ops, nil
 	}
-	claimant := consensus.ForName + c.target.key.Name.String()
+	claimant := authz.ForName + c.target.key.Name.String()
 	options := consensus.CommitOptions{Payer: &owner, Maintenance: c.maintenance}
 	await, err := s.o.Pins.CommitUses(ctx, options, claimant, c.newContent, decide)
 	if err != nil {
@@ -101,19 +102,19 @@ func (s *Sites) checkRevisions(ctx context.Context, record []pinset.Op) error {
 }
 
 // ownerAfter returns the account that owns a name after a change, and pays for its versions.
-func (s *Sites) ownerAfter(ctx context.Context, c change) (consensus.Owner, error) {
-	who := consensus.OwnerOf(ctx)
+func (s *Sites) ownerAfter(ctx context.Context, c change) (authz.Owner, error) {
+	who := authz.OwnerOf(ctx)
 	account := cmp.Or(c.request.Account, c.account)
 	switch account {
 	case who.Name:
 		return who, nil
 	case "":
-		return consensus.Owner{}, nil
+		return authz.Owner{}, nil
 	}
 	owner, err := s.o.Account(consensus.WithStale(ctx), s.o.State, account)
 	removed := httperr.Status(err) == http.StatusBadRequest
 	if removed && c.request.Account == "" {
-		return consensus.Owner{Name: account}, nil
+		return authz.Owner{Name: account}, nil
 	}
 	return owner, err
 }
@@ -165,7 +166,7 @@ func (c change) checkStillAllowed(ctx context.Context, now name) error {
 		return notFound(c.target.Label)
 	case !c.newKey && now.Account != c.target.Account:
 		return conflict("%s has just been handed over; try again", c.target.Label)
-	case consensus.OwnerOf(ctx).Publishes != "" && now.Gone != nil:
+	case authz.OwnerOf(ctx).Publishes != "" && now.Gone != nil:
 		return forbidden("%s was taken down; its owner can bring it back", c.target.Label)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -35,7 +36,7 @@ func TestVersionsDuringHandOver(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: label, MaxPins: 9})
+			ctx := authz.WithOwner(t.Context(), authz.Owner{Name: label, MaxPins: 9})
 			first, second := peertest.AddTree(t, p, label)
 			must(s.Change(ctx, label, api.NameRequest{Cid: first.Cid().String()}))
 			c, err := s.begin(ctx, label, false)
@@ -46,7 +47,7 @@ func TestVersionsDuringHandOver(t *testing.T) {
 				c.record = []pinset.Op{op}
 			}
 			give := sync.OnceFunc(func() {
-				must(p.HandOver(consensus.AsOperator(ctx), label, consensus.Owner{Name: "heir"}))
+				must(p.HandOver(authz.AsOperator(ctx), label, authz.Owner{Name: "heir"}))
 			})
 			if !race.decided {
 				give()

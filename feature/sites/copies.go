@@ -5,6 +5,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -29,7 +30,7 @@ func (s *Sites) storeCopies(ctx context.Context, a *attempt) error {
 	default:
 		return nil
 	}
-	ops, err := s.o.Pins.Policy.SetOwnCopies(ctx, consensus.ForName+a.after.IPNS, a.copies)
+	ops, err := s.o.Pins.Policy.SetOwnCopies(ctx, authz.ForName+a.after.IPNS, a.copies)
 	if err != nil {
 		return err
 	}
@@ -40,7 +41,7 @@ func (s *Sites) storeCopies(ctx context.Context, a *attempt) error {
 
 // withCopies converts a name to the API type, with its own number of copies, and its editors.
 func (s *Sites) withCopies(ctx context.Context, n keys.Site) (api.Name, error) {
-	copies, err := s.o.Pins.Policy.OwnCopies(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
+	copies, err := s.o.Pins.Policy.OwnCopies(consensus.WithStale(ctx), authz.ForName+n.IPNS)
 	if err != nil {
 		return api.Name{}, err
 	}

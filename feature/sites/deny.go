@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -18,7 +18,7 @@ import (
 //
 // It needs an administrator, because any account can make any CID a version.
 func (s *Sites) deny(ctx context.Context, a *attempt) (err error) {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	for i, v := range a.after.Versions {
 		denied := denies(a.after, v)
 		repeated := slices.IndexFunc(a.after.Versions, sameContent(v)) < i
@@ -32,7 +32,7 @@ func (s *Sites) deny(ctx context.Context, a *attempt) (err error) {
 				"allow it again", a.target.Label)
 		case denied:
 			more, err = denylist.TakeDown(ctx, s.o.State, api.DenyRule{Rule: v.Target(), At: s.now(),
-				By: cmp.Or(consensus.ActorOf(ctx), consensus.ByCluster)})
+				By: cmp.Or(authz.ActorOf(ctx), authz.ByCluster)})
 		default:
 			more, err = s.allow(ctx, a.after.IPNS, v)
 		}

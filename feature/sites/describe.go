@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -78,7 +78,7 @@ func (a *attempt) describeSettings(e *historyEntry) {
 	switch {
 	case was.Account != is.Account:
 		e.Did = api.DidHandOver
-		e.Undo = &undo{Account: cmp.Or(was.Account, consensus.ByCluster)}
+		e.Undo = &undo{Account: cmp.Or(was.Account, authz.ByCluster)}
 		if slices.ContainsFunc(was.Editors, isAccount(is.Account)) {
 			e.Undo.Share = is.Account
 		}

@@ -10,7 +10,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // tree stores a folder. Its description has words such as "docs/a.txt=text".
@@ -74,7 +74,7 @@ func TestHistoryNamesThePerson(t *testing.T) {
 		"boss":                o.as(o.token("boss", `"admin"`, "").Token),
 		"cron (the operator)": o.as(o.token("cron", `"admin"`, `,"for":"cluster"`).Token),
 		"the operator":        o.as(adminToken),
-		"the cluster":         consensus.WithActor(o.admin, consensus.ByCluster),
+		"the cluster":         authz.WithActor(o.admin, authz.ByCluster),
 	} {
 		v := o.change(ctx, "shop", api.NameRequest{Cid: o.content(who)}).Current()
 		o.says("shop", who+" replaced shop")

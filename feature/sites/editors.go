@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -14,7 +14,7 @@ import (
 
 // editorsOf returns the accounts that may edit a name besides its owner. Tenants share nothing.
 func (s *Sites) editorsOf(ctx context.Context, n keys.Site) (editors []string) {
-	if consensus.OwnerOf(ctx).Tenant {
+	if authz.OwnerOf(ctx).Tenant {
 		return nil
 	}
 	for _, e := range n.Editors {
@@ -34,7 +34,7 @@ func (s *Sites) checkEditor(ctx context.Context, n keys.Site) error {
 	switch {
 	case len(n.Versions) == 0:
 		return forbidden("%s is reserved for %s; choose another name", n.Label, owner)
-	case !slices.Contains(s.editorsOf(ctx, n), consensus.OwnerOf(ctx).Name):
+	case !slices.Contains(s.editorsOf(ctx, n), authz.OwnerOf(ctx).Name):
 		return forbidden("%s belongs to %s; choose another name, or ask %[2]s to share it with you",
 			n.Label, owner)
 	case n.Gone != nil: // a new version would bring it back
@@ -54,7 +54,7 @@ func (s *Sites) findEditor(ctx context.Context, n keys.Site, r *request) error {
 	switch {
 	case r.Share == "" && r.Unshare == "":
 		return nil
-	case consensus.OwnerOf(ctx).Tenant: // before any lookup, which would reveal other accounts
+	case authz.OwnerOf(ctx).Tenant: // before any lookup, which would reveal other accounts
 		return forbidden("tenants cannot share names; an administrator can create a token with the "+
 			"scope publish:%s", n.Label)
 	case r.Share != "":

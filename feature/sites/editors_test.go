@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -49,8 +49,8 @@ func TestWhoMayChangeASharedName(t *testing.T) {
 			o.refuses(caller, no, "shop", r)
 		}
 	}
-	o.counts(consensus.OwnerOf(anna).Name, 3)
-	o.counts(consensus.OwnerOf(ben).Name, 0)
+	o.counts(authz.OwnerOf(anna).Name, 3)
+	o.counts(authz.OwnerOf(ben).Name, 0)
 
 	key, err := o.SharedKeys().ByName(o.admin, "shop")
 	o.check(err)
@@ -165,7 +165,7 @@ func TestWhatEndsAShare(t *testing.T) {
 			s.change(s.owner, s.label, api.NameRequest{Cid: s.content(s.label), Share: s.editor})
 			event.happen(s)
 			_, err := s.sites.Change(s.edits, s.label, api.NameRequest{Cid: s.content("next")})
-			listed := slices.Contains(s.get(s.label).Editors, consensus.OwnerOf(s.edits).Name)
+			listed := slices.Contains(s.get(s.label).Editors, authz.OwnerOf(s.edits).Name)
 			if (err == nil) != event.stays || listed != event.stays || err != nil &&
 				httperr.Status(err) != 403 {
 				t.Errorf("a publish returns %v, and the account is listed: %t", err, listed)

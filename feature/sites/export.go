@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/rest"
@@ -37,13 +38,13 @@ func (s *Sites) export(ctx context.Context, address string) (out api.ExportedKey
 	if err != nil {
 		return out, err
 	}
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	switch {
-	case n.key.Private == nil, !n.allows(ctx, consensus.See):
+	case n.key.Private == nil, !n.allows(ctx, authz.See):
 		return out, notFound(address)
 	case n.key.IsSelf() && who.Confined:
 		return out, forbidden("%s has the key self, which only an administrator may export", address)
-	case who.Publishes != "", !n.allows(ctx, consensus.Change):
+	case who.Publishes != "", !n.allows(ctx, authz.Change):
 		return out, forbidden("%s belongs to %s; only its owner or an administrator may export its key",
 			address, s.names().Of(n.Account))
 	}
@@ -52,7 +53,7 @@ func (s *Sites) export(ctx context.Context, address string) (out api.ExportedKey
 	if err != nil {
 		return api.ExportedKey{}, err
 	}
-	consensus.Describe(ctx, "export the key %s (%s)", n.key.KeyName, out.IPNS)
+	authz.Describe(ctx, "export the key %s (%s)", n.key.KeyName, out.IPNS)
 	if err := records.Commit(ctx, s.o.State, consensus.NoOp()); err != nil {
 		return api.ExportedKey{}, fmt.Errorf("log the export of the key of %s: %w", address, err)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/feature/sites/certs"
@@ -17,7 +17,7 @@ import (
 type Options struct {
 	// Account returns the account with a name or ID, with its quota.
 	// The error has status 400 if there is none.
-	Account func(ctx context.Context, s records.State, name string) (consensus.Owner, error)
+	Account func(ctx context.Context, s records.State, name string) (authz.Owner, error)
 	// HasCDN makes each change queue a purge of the name's addresses, see package cdn.
 	HasCDN bool
 	Hosts  domains.Settings

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // maxHistory is the length of the history of all names together.
@@ -51,7 +51,7 @@ type undo struct {
 // covers all names that the owner of ctx may see.
 func (s *Sites) History(ctx context.Context, address string,
 	limit int) ([]api.NameChange, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("read the history of names: %w", err)
 	}
 	var only string // an IPNS name
@@ -66,7 +66,7 @@ func (s *Sites) History(ctx context.Context, address string,
 	if err != nil {
 		return nil, fmt.Errorf("read the history of names: %w", err)
 	}
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	changes := []api.NameChange{}
 	for _, v := range values {
 		if len(changes) >= limit {
@@ -79,7 +79,7 @@ func (s *Sites) History(ctx context.Context, address string,
 		if err != nil { // an entry of a later release
 			continue
 		}
-		if only != "" || who.May(consensus.See, consensus.KindKey, e.Account) {
+		if only != "" || who.May(authz.See, authz.KindKey, e.Account) {
 			changes = append(changes, publicChange(e))
 		}
 	}
@@ -103,12 +103,12 @@ func (s *Sites) logChange(ctx context.Context, st *attempt) error {
 		if c.Did == api.DidReplace && !st.before.Plain { // a plain name's content may be missing
 			c.Files = s.changedFiles(ctx, st.before.Current(), st.after.Current())
 		}
-		if a := consensus.ActionOf(ctx); a != nil && consensus.OwnerOf(ctx).Publishes != "" {
+		if a := authz.ActionOf(ctx); a != nil && authz.OwnerOf(ctx).Publishes != "" {
 			c.Credential = a.Credential
 		}
-		consensus.Describe(ctx, "%s %s", publicChange(c).Action(s.names()), c.Title)
+		authz.Describe(ctx, "%s %s", publicChange(c).Action(s.names()), c.Title)
 		if st.copiesChanged && c.Did == api.DidSet {
-			consensus.Describe(ctx, "set the copies of %s to %s", c.Title, st.copies)
+			authz.Describe(ctx, "set the copies of %s to %s", c.Title, st.copies)
 		}
 		st.add(s.history.Put(id, c))
 	}

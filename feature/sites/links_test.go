@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -18,7 +18,7 @@ import (
 // On this gateway, only browsers on its own machine can use the host of a website.
 func TestAbsolutePathsBelowTheGateway(t *testing.T) {
 	t.Parallel()
-	p := publisher{Peer: peertest.Start(t, nil), t: t, admin: consensus.AsOperator(t.Context())}
+	p := publisher{Peer: peertest.Start(t, nil), t: t, admin: authz.AsOperator(t.Context())}
 	var err error
 	p.sites, err = sites.Open(p.Peer, sites.Options{Logger: slog.New(slog.DiscardHandler),
 		Hosts: domains.Settings{Gateway: "http://0.0.0.0:8080",

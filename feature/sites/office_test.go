@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -32,7 +32,7 @@ type office struct {
 
 func startOffice(t *testing.T) office {
 	p, logger := peertest.Start(t, nil), slog.New(slog.DiscardHandler)
-	o := office{publisher: publisher{Peer: p, t: t, admin: consensus.AsOperator(t.Context())}}
+	o := office{publisher: publisher{Peer: p, t: t, admin: authz.AsOperator(t.Context())}}
 	var err error
 	o.guard, err = accounts.Open(p, accounts.Options{Logger: logger,
 		PasswordCost: bcrypt.MinCost,

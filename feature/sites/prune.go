@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -52,7 +53,7 @@ func (s *Sites) pruneName(ctx context.Context, n name) error {
 		return nil
 	}
 	noEdit := func(context.Context, *keys.Site) error { return nil }
-	_, err := s.commit(consensus.WithActor(ctx, consensus.ByCluster),
+	_, err := s.commit(authz.WithActor(ctx, authz.ByCluster),
 		change{target: n, account: n.Account, edit: noEdit, maintenance: true})
 	return err
 }

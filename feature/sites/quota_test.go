@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/parse"
 )
 
@@ -31,7 +32,7 @@ func (p publisher) forTest(t *testing.T, name string) quotaRig {
 
 // within returns the context of the test's account, with a limit on its bytes; 0: no quota.
 func (q quotaRig) within(bytes uint64) context.Context {
-	return consensus.WithOwner(q.admin, consensus.Owner{Name: "token " + q.name, Confined: true,
+	return authz.WithOwner(q.admin, authz.Owner{Name: "token " + q.name, Confined: true,
 		MaxBytes: bytes})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -39,17 +40,17 @@ func (n name) currentCID() clusterapi.Cid {
 }
 
 // allows reports whether the owner of ctx may see a name, or change it as its owner.
-func (n name) allows(ctx context.Context, do consensus.Permission) bool {
-	who := consensus.OwnerOf(ctx)
+func (n name) allows(ctx context.Context, do authz.Permission) bool {
+	who := authz.OwnerOf(ctx)
 	if who.Publishes != "" {
 		return who.Publishes == n.Label || slices.Contains(n.Former, who.Publishes)
 	}
-	return who.May(do, consensus.KindKey, n.Account)
+	return who.May(do, authz.KindKey, n.Account)
 }
 
 // List returns the names that the owner of ctx may see, by label.
 func (s *Sites) List(ctx context.Context) (list []api.Name, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
 	if err := s.o.State.Barrier(ctx); err != nil {
@@ -60,7 +61,7 @@ func (s *Sites) List(ctx context.Context) (list []api.Name, err error) {
 		return nil, err
 	}
 	for _, n := range all {
-		if !n.exists() || !n.allows(ctx, consensus.See) {
+		if !n.exists() || !n.allows(ctx, authz.See) {
 			continue
 		}
 		public, err := s.withCopies(ctx, n.Site)
@@ -110,7 +111,7 @@ func (s *Sites) Get(ctx context.Context, address string) (api.Name, error) {
 	if err != nil {
 		return api.Name{}, err
 	}
-	if !n.exists() || !n.allows(ctx, consensus.See) {
+	if !n.exists() || !n.allows(ctx, authz.See) {
 		return api.Name{}, notFound(address)
 	}
 	return s.withCopies(ctx, n.Site)
@@ -134,7 +135,7 @@ func (s *Sites) Domains(ctx context.Context, address string) ([]api.Domain, erro
 // find returns the name at an address, or the one published with the key called address, including
 // all acknowledged changes. If neither exists it returns the zero name.
 func (s *Sites) find(ctx context.Context, address string) (name, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return name{}, fmt.Errorf("look up %s: %w", address, err)
 	}
 	at, err := s.addresses.Get(ctx, address)

@@ -9,6 +9,7 @@ import (
 	boxoipns "github.com/ipfs/boxo/ipns"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -19,7 +20,7 @@ import (
 
 // Kind implements pins.Resource.
 func (*Sites) Kind() pins.Kind {
-	return pins.Kind{Name: "names", Singular: "a published name", ClaimPrefix: consensus.ForName,
+	return pins.Kind{Name: "names", Singular: "a published name", ClaimPrefix: authz.ForName,
 		Counted: true}
 }
 
@@ -27,7 +28,7 @@ func (*Sites) Kind() pins.Kind {
 func (s *Sites) Roots(ctx context.Context, f func(pins.Root) error) error {
 	return s.eachSite(ctx, func(id, account string, site keys.Site) error {
 		for c := range contentOf(site) {
-			root := pins.Root{Cid: c, Account: account, Owner: consensus.ForName + id, Name: site.Label}
+			root := pins.Root{Cid: c, Account: account, Owner: authz.ForName + id, Name: site.Label}
 			if err := f(root); err != nil {
 				return err
 			}
@@ -39,17 +40,17 @@ func (s *Sites) Roots(ctx context.Context, f func(pins.Root) error) error {
 // RootsOf implements pins.RootsByOwner.
 func (s *Sites) RootsOf(ctx context.Context, prefix string, f func(pins.Root),
 	unreadable func(prefix string, err error)) error {
-	selects := func(id string) bool { return strings.HasPrefix(consensus.ForName+id, prefix) }
+	selects := func(id string) bool { return strings.HasPrefix(authz.ForName+id, prefix) }
 	all, err := s.published.Readable(ctx, func(u records.UnreadableRecord) {
 		if selects(u.ID) {
-			unreadable(consensus.ForName+u.ID, u.Err)
+			unreadable(authz.ForName+u.ID, u.Err)
 		}
 	})
 	for _, r := range all {
 		if !selects(r.ID) {
 			continue
 		}
-		root := pins.Root{Owner: consensus.ForName + r.ID, Name: r.Value.Label}
+		root := pins.Root{Owner: authz.ForName + r.ID, Name: r.Value.Label}
 		account, err := s.accountOf(ctx, r.ID)
 		if err != nil {
 			unreadable(root.Owner, err)
@@ -95,7 +96,7 @@ func (s *Sites) accountOf(ctx context.Context, id string) (string, error) {
 
 // Needs implements pins.Resource.
 func (s *Sites) Needs(ctx context.Context, c pinset.Claim) error {
-	r, err := s.published.Get(ctx, strings.TrimPrefix(c.Owner, consensus.ForName))
+	r, err := s.published.Get(ctx, strings.TrimPrefix(c.Owner, authz.ForName))
 	if err != nil {
 		return fmt.Errorf("look up the published name %s: %w", c.Pin.Name, err)
 	}
@@ -108,8 +109,8 @@ func (s *Sites) Needs(ctx context.Context, c pinset.Claim) error {
 
 // HandOver implements pins.Resource. It only counts the names, because each belongs to the owner of
 // its key, and the keys are handed over next.
-func (s *Sites) HandOver(ctx context.Context, from string, to consensus.Owner) (n int, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+func (s *Sites) HandOver(ctx context.Context, from string, to authz.Owner) (n int, err error) {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
 	if s.lists != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -93,7 +93,7 @@ func TestExportIsAudited(t *testing.T) {
 	route := routes[slices.IndexFunc(routes,
 		func(r access.Route) bool { return r.Pattern == "POST /names/{name}/export" })]
 	ctx := access.WithCaller(p.alice, accounts.Identity{Kind: accounts.KindToken})
-	r := httptest.NewRequestWithContext(consensus.WithAction(ctx, new(consensus.Action)),
+	r := httptest.NewRequestWithContext(authz.WithAction(ctx, new(authz.Action)),
 		http.MethodPost, "/", nil)
 	r.SetPathValue("name", "site")
 	got := httptest.NewRecorder()

@@ -11,7 +11,7 @@ import (
 	boxoipns "github.com/ipfs/boxo/ipns"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/sites/domains"
@@ -119,7 +119,7 @@ func (r *restoreRun) findTakenDown(ctx context.Context,
 			r.retainedKeys[value] = true
 		}
 		delete(r.revertedNames, id)
-		held = append(held, consensus.ForName+id)
+		held = append(held, authz.ForName+id)
 	}
 	return held, nil
 }
@@ -268,7 +268,7 @@ func (r *restoreRun) selectName(ctx context.Context, from restore.Source) (*rest
 		Exists: now.Revision != 0 || owner.Revision != 0 && owner.Value != account,
 		Keys: slices.Concat(values, r.valuesOf(saved.IPNS, saved), r.valuesOf(saved.IPNS, now.Value),
 			[]string{ipns.RecordKey(id)}),
-		ClaimPrefix: consensus.ForName + saved.IPNS}, nil
+		ClaimPrefix: authz.ForName + saved.IPNS}, nil
 }
 
 // savedName returns the name of the backup at an address, or the zero name. An address takes

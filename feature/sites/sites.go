@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/accounts"
@@ -56,7 +57,7 @@ func (s *Sites) names() api.AccountNames { return s.o.State.AccountName }
 
 // stamp returns the time and the author for a change that ctx makes now.
 func (s *Sites) stamp(ctx context.Context) keys.SiteStamp {
-	return keys.SiteStamp{At: s.now(), By: consensus.ActorOf(ctx), Person: accounts.PersonOf(ctx)}
+	return keys.SiteStamp{At: s.now(), By: authz.ActorOf(ctx), Person: accounts.PersonOf(ctx)}
 }
 
 func (s *Sites) now() time.Time { return s.o.Now().UTC().Truncate(time.Millisecond) }

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/boxo/path"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/feature/sites/domains"
@@ -37,24 +37,24 @@ type publisher struct {
 const unreadableAccount = "carol"
 
 func startPublisher(t *testing.T) publisher {
-	accounts := map[string]consensus.Owner{
+	accounts := map[string]authz.Owner{
 		"alice": {Name: "alice", Confined: true, MaxPins: 3},
 		"bob":   {Name: "bob", Confined: true, MaxPins: 2},
 	}
 	o := sites.Options{HasCDN: true, Logger: slog.New(slog.DiscardHandler),
 		Hosts: domains.Settings{Gateway: "https://gateway.test", Sites: "sites.test"}}
-	o.Account = func(_ context.Context, _ records.State, id string) (consensus.Owner, error) {
+	o.Account = func(_ context.Context, _ records.State, id string) (authz.Owner, error) {
 		if id == unreadableAccount {
-			return consensus.Owner{}, errors.New("the disk has failed")
+			return authz.Owner{}, errors.New("the disk has failed")
 		}
 		return accounts[id], nil
 	}
 	p := peertest.Start(t, func(o *peer.Options) { o.SitesDomain = "sites.test" })
 	names, err := sites.Open(p, o)
 	testkit.Must(t, err)
-	return publisher{p, t, names, consensus.AsOperator(t.Context()),
-		consensus.WithOwner(t.Context(), accounts["alice"]),
-		consensus.WithOwner(t.Context(), accounts["bob"])}
+	return publisher{p, t, names, authz.AsOperator(t.Context()),
+		authz.WithOwner(t.Context(), accounts["alice"]),
+		authz.WithOwner(t.Context(), accounts["bob"])}
 }
 
 // in returns the publisher for a subtest.
@@ -193,7 +193,7 @@ func TestNameRefusals(t *testing.T) {
 		}
 	}
 	p.refuses(p.bob, 403, "site", api.NameRequest{Cid: second})
-	tenant := consensus.WithOwner(p.admin, consensus.Owner{Name: "bob", Confined: true, Tenant: true})
+	tenant := authz.WithOwner(p.admin, authz.Owner{Name: "bob", Confined: true, Tenant: true})
 	p.refuses(tenant, 404, "site", api.NameRequest{Gone: new(true)})
 	p.refuses(tenant, 409, "site", api.NameRequest{Cid: second})
 	p.refuses(tenant, 403, "blog", api.NameRequest{Account: "alice"})
@@ -323,7 +323,7 @@ func TestNameOfATenantsKey(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	for _, account := range []string{"alice", "bob"} {
-		ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: account, Confined: true, Tenant: true})
+		ctx := authz.WithOwner(p.admin, authz.Owner{Name: account, Confined: true, Tenant: true})
 		keys, _, err := p.Keys(ctx, false)
 		p.check(err)
 		key, content := testkit.Key(t), p.content(account)

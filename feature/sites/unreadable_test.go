@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -63,7 +64,7 @@ func unreadableAuditEntryIsShown(p publisher) {
 }
 
 func unreadableAccountKeepsItsQuota(p publisher) {
-	ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: unreadableAccount, Confined: true})
+	ctx := authz.WithOwner(p.admin, authz.Owner{Name: unreadableAccount, Confined: true})
 	p.change(ctx, "c", api.NameRequest{Cid: p.content("first")})
 	_, err := p.sites.Change(p.admin, "c", api.NameRequest{Cid: p.content("second")})
 	if err == nil {

@@ -74,7 +74,7 @@ if grep -E '^proxy[^ ]* consensus/(records|leadertask)$' <<<"$imports" >&2; then
 	broken 3 "proxy stores nothing and runs no leader task; move that to peer or to a feature"
 fi
 
-features_only='(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move|PSA|Cert))'
+features_only='(authz\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move|PSA|Cert))'
 if git grep --untracked -nwE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's claims or values; ask pins.Resource"
 fi

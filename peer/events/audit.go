@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -19,7 +20,7 @@ import (
 // This file reads the cluster's audit log: each sign-in and change, with its account, its client
 // address and the peer that received it.
 //
-// The package consensus commits each entry together with its change (consensus.Action). Pin changes
+// The package consensus commits each entry together with its change (authz.Action). Pin changes
 // are frequent, so their entries reuse the events that every peer already stores. All other entries
 // are replicated values. Both kinds are ordered by log position, independent of clocks.
 
@@ -46,7 +47,7 @@ const idFormat = "%016x-%08x"
 
 // Entries returns the entries that a query selects, oldest first.
 func (l *AuditLog) Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
 	var after pinset.Position
@@ -111,7 +112,7 @@ func isFrequent(key string) bool { return strings.HasSuffix(key, consensus.Frequ
 func (l *AuditLog) pinEntries(ctx context.Context, q api.AuditQuery,
 	after pinset.Position) (found []api.AuditEntry, err error) {
 	add := func(e pinset.Event) bool {
-		if !e.Folded && (e.Source != "" || e.By != "" && e.By != consensus.ByCluster) {
+		if !e.Folded && (e.Source != "" || e.By != "" && e.By != authz.ByCluster) {
 			found = append(found, entryOf(e))
 		}
 		return len(found) < q.Limit
@@ -139,7 +140,7 @@ func entryOf(e pinset.Event) api.AuditEntry {
 	if unpins(e) {
 		what = "unpin "
 	}
-	s := consensus.DecodeSource(e.Source)
+	s := authz.DecodeSource(e.Source)
 	return api.AuditEntry{ID: fmt.Sprintf(idFormat, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
 		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String(),
 		Detail: e.Detail}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
@@ -65,7 +66,7 @@ func NewFeed(o FeedOptions) *Feed { return &Feed{o} }
 // Status and membership changes start now. Some may be missed.
 func (f *Feed) FollowEvents(ctx context.Context, after *pinset.Position,
 	emit func(api.Event) error) error {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return err
 	}
 	after, err := f.eventsFrom(ctx, after)
@@ -117,7 +118,7 @@ func (f *Feed) followPinset(ctx context.Context, after pinset.Position,
 		}
 		for _, e := range found {
 			after = e.At
-			e, sees := consensus.OwnerOf(ctx).VisibleEvent(e)
+			e, sees := authz.OwnerOf(ctx).VisibleEvent(e)
 			if !sees {
 				continue
 			}
@@ -169,11 +170,11 @@ func (f *Feed) RecentEvents(limit int) (recent []api.Event, since string) {
 // first, until each returns false.
 func (f *Feed) EventsBefore(ctx context.Context, until time.Time,
 	each func(api.Event) bool) error {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return err
 	}
 	return f.o.Log.EventsBefore(ctx, until, func(e pinset.Event) bool {
-		e, sees := consensus.OwnerOf(ctx).VisibleEvent(e)
+		e, sees := authz.OwnerOf(ctx).VisibleEvent(e)
 		return !sees || each(changeEvent(e))
 	})
 }
@@ -244,11 +245,11 @@ func (f *Feed) sendMember(ctx context.Context, isNew bool, id peer.ID, status st
 
 // followStatus sends the status changes of a member until ctx ends. It reconnects after failures.
 func (f *Feed) followStatus(ctx context.Context, id peer.ID, send func(api.Event) error) error {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	for {
 		var unsent error
 		_ = f.o.Follow(ctx, id, func(c reconcile.Change) error {
-			if !who.May(consensus.See, consensus.KindEvent, consensus.Anybody) {
+			if !who.May(authz.See, authz.KindEvent, authz.Anybody) {
 				if pin, err := f.o.Log.Local().Entry(ctx, c.Cid); err != nil || !who.Sees(pin) {
 					return err
 				}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
@@ -16,15 +17,15 @@ func TestStoredAuditEntry(t *testing.T) {
 	const form = `{"version":1,"at":"%s","account":"user ann","credential":"token 5f0c",` +
 		`"from":"10.0.0.7","via":"%s","what":"POST /deny","detail":"deny x"}`
 	p := peertest.Start(t, nil)
-	state, ctx := p.Replicated(), consensus.AsOperator(t.Context())
+	state, ctx := p.Replicated(), authz.AsOperator(t.Context())
 	want := api.AuditEntry{At: time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC), Account: "user ann",
 		Credential: "token 5f0c", From: "10.0.0.7", Via: p.ID().String(), What: "POST /deny",
 		Detail: "deny x"}
 
 	old := fmt.Appendf(nil, form, "2026-01-02T03:04:05.006Z", want.Via)
-	request := consensus.WithAction(consensus.WithActor(ctx, want.Account), &consensus.Action{
-		Source: consensus.Source{Credential: want.Credential, From: want.From}, What: want.What})
-	consensus.Describe(request, "deny x")
+	request := authz.WithAction(authz.WithActor(ctx, want.Account), &authz.Action{
+		Source: authz.Source{Credential: want.Credential, From: want.From}, What: want.What})
+	authz.Describe(request, "deny x")
 	if _, err := state.Commit(request, consensus.CommitOptions{},
 		pinset.SetValueOp("audit/0000000000000001-A", old)); err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
@@ -29,7 +29,7 @@ func TestGatewaysAreAskedForPublicPinsOnly(t *testing.T) {
 		Denied: makeTree(t, "denied").root.Cid().Equals, Logger: slog.New(slog.DiscardHandler)})
 	pins, pin := newPins(t, node), pinOf(block, clusterapi.PinModeRecursive)
 
-	pin.Name = consensus.PrivatePin + "s3://bucket"
+	pin.Name = authz.PrivatePin + "s3://bucket"
 	err = pins.FetchOnto(t.Context(), pin,
 		FetchOptions{Watch: func(time.Duration) error { return ErrNoProgress }})
 	if !errors.Is(err, ErrNoProgress) {

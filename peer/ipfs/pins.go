@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
@@ -190,7 +190,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	if len(pin.Origins) > 0 {
 		ctx = exchange.WithoutReuse(ctx)
 	}
-	private := consensus.IsPrivate(pinset.Claim{Pin: pin})
+	private := authz.IsPrivate(pinset.Claim{Pin: pin})
 	if private {
 		ctx = exchange.WithoutGateways(ctx)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -170,7 +171,7 @@ func (s *Selector) Choose(ctx context.Context, id peer.ID) error {
 	if err != nil {
 		return err
 	}
-	consensus.Describe(ctx, "move the lead to the member %s", id)
+	authz.Describe(ctx, "move the lead to the member %s", id)
 	if err := records.Commit(ctx, s.consensus, s.choices.Put(chosenID, choice{term})); err != nil {
 		return fmt.Errorf("the lead has moved, but may move again; repeat the command: %w", err)
 	}
@@ -216,7 +217,7 @@ func checkMove(t topology.Table, from peer.ID, to topology.Member) error {
 
 // Release ends the effect of Choose, so that the lead may move by itself again.
 func (s *Selector) Release(ctx context.Context) error {
-	consensus.Describe(ctx, "let the lead move by itself")
+	authz.Describe(ctx, "let the lead move by itself")
 	if err := records.Commit(ctx, s.consensus, s.choices.Put(chosenID, choice{})); err != nil {
 		return fmt.Errorf("let the lead move by itself: %w", err)
 	}

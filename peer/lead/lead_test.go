@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/members/topology"
@@ -33,7 +34,7 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T) *cluster {
-	return &cluster{State: sharedlog.New().Join(t), t: t, ctx: consensus.AsOperator(t.Context()),
+	return &cluster{State: sharedlog.New().Join(t), t: t, ctx: authz.AsOperator(t.Context()),
 		now: time.Now(), leader: "a", term: 1, far: "a"}
 }
 

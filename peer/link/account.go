@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -15,7 +15,7 @@ import (
 // A request whose context has no account is sent for the special account "nobody".
 const accountHeader = "X-Underlay-Account"
 
-// actionHeader carries the audit log's description of a forwarded request, see consensus.Action.
+// actionHeader carries the audit log's description of a forwarded request, see authz.Action.
 const actionHeader = "X-Underlay-Action"
 
 // accountTransport sets accountHeader and actionHeader for a request. It first deletes these
@@ -24,9 +24,9 @@ type accountTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	o := consensus.OwnerOf(req.Context())
-	action := consensus.ActionOf(req.Context())
-	if o != (consensus.Owner{}) || action != nil || req.Header.Get(accountHeader) != "" ||
+	o := authz.OwnerOf(req.Context())
+	action := authz.ActionOf(req.Context())
+	if o != (authz.Owner{}) || action != nil || req.Header.Get(accountHeader) != "" ||
 		req.Header.Get(actionHeader) != "" {
 		req = req.Clone(req.Context())
 		req.Header.Del(accountHeader)
@@ -35,7 +35,7 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if action != nil {
 		req.Header.Set(actionHeader, encodeAction(req.Context(), action))
 	}
-	if o != (consensus.Owner{}) {
+	if o != (authz.Owner{}) {
 		req.Header.Set(accountHeader, url.Values{
 			"name": {o.Name}, "pins": {strconv.FormatUint(o.MaxPins, 10)},
 			"bytes":    {strconv.FormatUint(o.MaxBytes, 10)},
@@ -51,14 +51,14 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 func FromMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if sent := r.Header.Get(accountHeader); sent == "" {
-			r = r.WithContext(consensus.AsOperator(r.Context()))
+			r = r.WithContext(authz.AsOperator(r.Context()))
 		} else {
 			o, err := parseOwner(sent)
 			if err != nil {
 				http.Error(w, accountHeader+": "+err.Error(), http.StatusBadRequest)
 				return
 			}
-			r = r.WithContext(consensus.WithOwner(r.Context(), o))
+			r = r.WithContext(authz.WithOwner(r.Context(), o))
 			r.Header.Del(accountHeader)
 			request.SetAccount(r.Context(), o.Name)
 		}
@@ -69,7 +69,7 @@ func FromMembers(next http.Handler) http.Handler {
 	})
 }
 
-func parseOwner(sent string) (o consensus.Owner, err error) {
+func parseOwner(sent string) (o authz.Owner, err error) {
 	values, err := url.ParseQuery(sent)
 	if err != nil {
 		return o, err
@@ -84,16 +84,16 @@ func parseOwner(sent string) (o consensus.Owner, err error) {
 }
 
 // encodeAction returns the value of actionHeader: an audit log action, and the actor of ctx.
-func encodeAction(ctx context.Context, a *consensus.Action) string {
+func encodeAction(ctx context.Context, a *authz.Action) string {
 	return url.Values{"source": {a.Encode()}, "what": {a.What}, "detail": {a.Detail()},
-		"frequent": {strconv.FormatBool(a.Frequent)}, "actor": {consensus.ActorOf(ctx)}}.Encode()
+		"frequent": {strconv.FormatBool(a.Frequent)}, "actor": {authz.ActorOf(ctx)}}.Encode()
 }
 
 // withAction returns a context that carries the audit log action and the actor from a parsed
 // actionHeader.
 func withAction(ctx context.Context, sent url.Values) context.Context {
-	ctx = consensus.WithAction(ctx, &consensus.Action{What: sent.Get("what"),
-		Source: consensus.DecodeSource(sent.Get("source")), Frequent: sent.Get("frequent") == "true"})
-	consensus.Describe(ctx, "%s", sent.Get("detail"))
-	return consensus.WithActor(ctx, sent.Get("actor"))
+	ctx = authz.WithAction(ctx, &authz.Action{What: sent.Get("what"),
+		Source: authz.DecodeSource(sent.Get("source")), Frequent: sent.Get("frequent") == "true"})
+	authz.Describe(ctx, "%s", sent.Get("detail"))
+	return authz.WithActor(ctx, sent.Get("actor"))
 }

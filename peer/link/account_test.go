@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // tripper serves a request with a handler, without a network.
@@ -22,22 +22,22 @@ func (t tripper) RoundTrip(req *http.Request) (*http.Response, error) {
 // The owner of a request comes with it to another member, with all of its limits; what a client has
 // sent under that name does not.
 func TestOwnerGoesAlong(t *testing.T) {
-	var got consensus.Owner
+	var got authz.Owner
 	member := accountTransport{
 		tripper{FromMembers(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			got = consensus.OwnerOf(r.Context())
+			got = authz.OwnerOf(r.Context())
 			if r.Header.Get(accountHeader) != "" {
 				t.Error("the header has come through")
 			}
 		}))}}
-	for name, want := range map[string]consensus.Owner{
+	for name, want := range map[string]authz.Owner{
 		"one with a quota": {Name: "user a&b=ü", Confined: true, MaxPins: 5, MaxBytes: 1 << 60},
 		"an administrator": {Name: "token 1"},
 		"the cluster":      {},
 	} {
 		req := httptest.NewRequest(http.MethodPost, "http://peer/pins/x", nil)
 		req.Header.Set(accountHeader, "name=somebody&pins=0&bytes=0")
-		req = req.WithContext(consensus.WithOwner(req.Context(), want))
+		req = req.WithContext(authz.WithOwner(req.Context(), want))
 		resp, err := member.RoundTrip(req)
 		if err != nil || resp.StatusCode != http.StatusOK {
 			t.Fatal(resp, err)
@@ -65,7 +65,7 @@ func TestOnlyTheOperatorSendsNoAccount(t *testing.T) {
 	var sent string
 	var refused error
 	serve := FromMembers(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		refused = consensus.CheckOwner(r.Context())
+		refused = authz.CheckOwner(r.Context())
 	}))
 	member := accountTransport{tripper{http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sent = r.Header.Get(accountHeader)
@@ -76,9 +76,9 @@ func TestOnlyTheOperatorSendsNoAccount(t *testing.T) {
 		sent string
 		err  error
 	}{
-		{consensus.AsOperator(t.Context()), "", nil},
+		{authz.AsOperator(t.Context()), "", nil},
 		{t.Context(), "apart=true&bytes=0&confined=true&name=nobody&pins=0&publishes=",
-			consensus.ErrNoOwner},
+			authz.ErrNoOwner},
 	} {
 		req := httptest.NewRequestWithContext(c.ctx, http.MethodPost, "http://peer/pins/x", nil)
 		if _, err := member.RoundTrip(req); err != nil {

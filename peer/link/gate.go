@@ -3,7 +3,7 @@ package link
 import (
 	"context"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -29,7 +29,7 @@ func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 		return ErrClosed
 	}
 	defer g.running.Leave()
-	ctx, cancel := context.WithCancel(consensus.AsOperator(ctx))
+	ctx, cancel := context.WithCancel(authz.AsOperator(ctx))
 	defer cancel()
 	defer context.AfterFunc(g.ctx, cancel)()
 	return f(ctx)

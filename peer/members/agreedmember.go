@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -50,7 +51,7 @@ func (m *Membership) Nominees(ctx context.Context) ([]peer.ID, error) {
 // Agree makes a member the agreed one. It does nothing if the record no longer has the revision.
 // The change is the cluster's own, whichever client's request has caused it.
 func (m *Membership) Agree(ctx context.Context, id peer.ID, revision uint64) error {
-	ctx = consensus.AsOperator(consensus.WithAction(ctx, nil))
+	ctx = authz.AsOperator(authz.WithAction(ctx, nil))
 	op := m.agreements().Put(agreementID, agreement{id}).IfRevision(revision)
 	switch err := records.Commit(ctx, m.o.Consensus, op); {
 	case err == nil:

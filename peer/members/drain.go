@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -35,7 +36,7 @@ func (m *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 	if !draining {
 		verb = "stop draining"
 	}
-	consensus.Describe(ctx, "%s the member %s", verb, id)
+	authz.Describe(ctx, "%s the member %s", verb, id)
 	table := departuresIn(m.o.Consensus)
 	_, err := m.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		if !m.o.Consensus.RaftConfig.IsMember(id) {
@@ -91,7 +92,7 @@ func (m *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	if len(ops) == 0 {
 		return nil
 	}
-	return records.Commit(consensus.WithActor(ctx, consensus.ByCluster), m.o.Consensus, ops...)
+	return records.Commit(authz.WithActor(ctx, authz.ByCluster), m.o.Consensus, ops...)
 }
 
 // DrainingMembers returns the members that give up their pins, from this peer's applied state.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -41,7 +41,7 @@ type storedFacts struct {
 }
 
 func (m *Membership) readStoredFacts() (facts storedFacts) {
-	ctx := consensus.AsOperator(context.Background())
+	ctx := authz.AsOperator(context.Background())
 	facts.capacity = m.o.Capacity(ctx)
 	facts.pins, facts.vacant = countPins(ctx, m.o.Consensus)
 	return facts

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -26,7 +27,7 @@ const (
 // RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own. The
 // removal is refused if the other voters would have no majority.
 func (m *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
-	consensus.Describe(ctx, "remove the member %s", id)
+	authz.Describe(ctx, "remove the member %s", id)
 	if err := m.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/members/topology"
@@ -145,7 +145,7 @@ type service struct {
 // newService returns a service whose handlers run with the operator's rights, because every caller
 // knows the cluster's secret. To release it, close its endpoint.
 func newService(h host.Host, on handlers) *service {
-	e := streamrpc.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
+	e := streamrpc.NewEndpoint(authz.AsOperator(context.Background()), h, serviceProtocol)
 	return &service{
 		endpoint: e,
 		hello: streamrpc.NewMethod(e, "hello", streamrpc.JSON[Hello](), streamrpc.JSON[Hello](),

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -26,10 +27,10 @@ var ErrPinned = errors.New("pinned already")
 // is not committed.
 func (p *Pinset) Adopt(ctx context.Context, w Write, pins []clusterapi.Pin,
 	dry bool) (refused []error, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
-	who := consensus.OwnerOf(ctx).Name
+	who := authz.OwnerOf(ctx).Name
 	decide := func(ctx context.Context) (ops []pinset.Op, _ error) {
 		refused = make([]error, len(pins))
 		for i, pin := range pins {
@@ -46,7 +47,7 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []clusterapi.Pin,
 				refused[i] = known
 				continue
 			}
-			entry, refused[i] = p.Allocator.Claim(ctx, w, entry, consensus.OwnerOf(ctx).ClaimOf(who), pin)
+			entry, refused[i] = p.Allocator.Claim(ctx, w, entry, authz.OwnerOf(ctx).ClaimOf(who), pin)
 			// A shortage of peers affects all pins, so the whole call fails.
 			if errors.As(refused[i], new(tooFewPeers)) {
 				return nil, refused[i]

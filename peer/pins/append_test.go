@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -32,7 +32,7 @@ func TestAppendVisitsOnlyItsOwnBlocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r, log := start(t), testkit.Log(t, name, row.length)
 			ipfstest.Check(t, r.node, r.o.Node)
-			ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 20*time.Second)
+			ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 20*time.Second)
 			defer cancel()
 			pin := func(c cid.Cid) error {
 				_, err := r.ForNode().PinAndCommit(ctx, c, clusterapi.PinModeRecursive, "", false)

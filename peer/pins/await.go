@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/holdings"
 )
@@ -51,7 +52,7 @@ var errNoSubstitute = errors.New("no other member can hold the pin")
 // holders stay listed until package mover drops them. source is the member that has the blocks.
 func (p *Pinset) substitute(ctx context.Context, c clusterapi.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
-	ctx = consensus.AsOperator(consensus.AsSideEffect(ctx))
+	ctx = authz.AsOperator(authz.AsSideEffect(ctx))
 	w := Write{options: consensus.CommitOptions{Maintenance: true}}
 	_, err := p.updateEntry(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -67,7 +68,7 @@ const valuesPage = 512
 // from <= key < to.
 func EachValue(ctx context.Context, c *consensus.Consensus, from, to string,
 	f func(key string, data []byte) error) error {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return err
 	}
 	for {
@@ -156,9 +157,9 @@ func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []cluste
 
 // withoutQuota returns a context for changes that do not count against the caller's quota.
 func withoutQuota(ctx context.Context) context.Context {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	who.MaxPins, who.MaxBytes = 0, 0
-	return consensus.WithOwner(ctx, who)
+	return authz.WithOwner(ctx, who)
 }
 
 // restoreOps returns the operations that commit a pin of a backup.

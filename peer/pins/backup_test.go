@@ -6,7 +6,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/testkit"
@@ -16,7 +16,7 @@ import (
 // backupPinOf returns the lines of a backup, and the pins that are read from them.
 func (r *running) backupPinOf() (lines string, all []backup.Pin) {
 	r.t.Helper()
-	if err := EachSaved(consensus.AsOperator(r.t.Context()), r.o.Consensus, func(p backup.Pin) error {
+	if err := EachSaved(authz.AsOperator(r.t.Context()), r.o.Consensus, func(p backup.Pin) error {
 		line, err := json.Marshal(p)
 		if err == nil {
 			lines += string(line) + "\n"
@@ -34,9 +34,9 @@ func (r *running) backupPinOf() (lines string, all []backup.Pin) {
 func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	old, fresh := start(t), start(t)
 	pins := pinsOn(t, 3, fresh.o.ID)
-	ann := consensus.Owner{Name: "user ann", Confined: true, MaxPins: 3, MaxBytes: 1 << 20}
-	bob := consensus.Owner{Name: "token b0b", Confined: true, MaxPins: 3}
-	for i, owners := range [][]consensus.Owner{{ann, bob, {}}, {bob}, {{}}} {
+	ann := authz.Owner{Name: "user ann", Confined: true, MaxPins: 3, MaxBytes: 1 << 20}
+	bob := authz.Owner{Name: "token b0b", Confined: true, MaxPins: 3}
+	for i, owners := range [][]authz.Owner{{ann, bob, {}}, {bob}, {{}}} {
 		for _, who := range owners {
 			entry, err := old.o.Consensus.Local().Entry(t.Context(), pins[i].Cid)
 			testkit.Must(t, err)
@@ -45,7 +45,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 			claim.Pin.Name = "of " + who.Name
 			entry = entry.With(claim)
 			entry.Pin.Allocations = pins[i].Allocations
-			if err := records.Commit(consensus.WithOwner(t.Context(), who), old.o.Consensus,
+			if err := records.Commit(authz.WithOwner(t.Context(), who), old.o.Consensus,
 				entry.Op()); err != nil {
 				t.Fatal(err)
 			}
@@ -57,8 +57,8 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	}
 	for what, before := range map[string][]backup.Pin{"an empty cluster": nil,
 		"a cluster with other owners": pintest.Unowned(pins...)} {
-		testkit.Must(t, fresh.restorePins(consensus.AsOperator(t.Context()), before, nil))
-		if err := fresh.restorePins(consensus.WithOwner(t.Context(), consensus.Owner{Name: "user root",
+		testkit.Must(t, fresh.restorePins(authz.AsOperator(t.Context()), before, nil))
+		if err := fresh.restorePins(authz.WithOwner(t.Context(), authz.Owner{Name: "user root",
 			MaxPins: 1}), saved, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -67,15 +67,15 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 		}
 	}
 	for name, pins := range map[string]uint64{"user ann": 1, "token b0b": 2, "user root": 0} {
-		if got, err := fresh.o.Consensus.Usage(consensus.AsOperator(t.Context()),
+		if got, err := fresh.o.Consensus.Usage(authz.AsOperator(t.Context()),
 			name); err != nil || got.Pins != pins {
 			t.Errorf("%s has %+v, %v, want %d pins", name, got, err, pins)
 		}
 	}
-	if _, err := fresh.Unpin(consensus.WithOwner(t.Context(), bob), pins[2].Cid); err == nil {
+	if _, err := fresh.Unpin(authz.WithOwner(t.Context(), bob), pins[2].Cid); err == nil {
 		t.Error("bob has unpinned content of the operator")
 	}
-	if err := fresh.restorePins(consensus.AsOperator(t.Context()), nil,
+	if err := fresh.restorePins(authz.AsOperator(t.Context()), nil,
 		[]clusterapi.Cid{pins[1].Cid}); err != nil {
 		t.Fatal(err)
 	}

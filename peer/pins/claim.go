@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/holdings"
@@ -35,7 +36,7 @@ type Allocator struct {
 }
 
 // Claim returns an entry with a new claim and its holders, and commits nothing. made names the
-// claim's owner and paying account, see consensus.Owner.ClaimOf. Claim fills in omitted options,
+// claim's owner and paying account, see authz.Owner.ClaimOf. Claim fills in omitted options,
 // and refuses impossible ones. The claim needs only as many connected peers as it asks for itself,
 // and none if it asks for fewer copies than the claim that it replaces.
 func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
@@ -135,7 +136,7 @@ func (a *Allocator) mergeAdd(w Write, pin, before, held clusterapi.Pin) clustera
 // request that adds content, that claim is merged with the owner's earlier one, see mergeAdd.
 func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry,
 	decide decision) (pinset.Entry, error) {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
 		held = clusterapi.Pin{}

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -92,14 +93,14 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c clus
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
 // is consensus.ErrConflict. RepinAt never adds a claim, but changes the caller's claim, or else the
-// pin's only claim; see consensus.Owner.EditableClaim.
+// pin's only claim; see authz.Owner.EditableClaim.
 func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.PinOptions,
 	revision uint64) (clusterapi.Pin, error) {
 	entry, err := p.entryAtRevision(ctx, c, revision)
 	if err != nil {
 		return clusterapi.Pin{}, err
 	}
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	options := consensus.CommitOptions{OnLeader: true}
 	claim, ok := who.EditableClaim(entry.Claims)
 	switch {
@@ -108,7 +109,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
 	default: // another owner's claim must not count against the caller's quota
-		options.Payer = &consensus.Owner{Name: claim.Owner}
+		options.Payer = &authz.Owner{Name: claim.Owner}
 	}
 	entry, err = p.Allocator.Claim(ctx, Write{}, entry, claim, clusterapi.PinWithOpts(c, opts))
 	if err != nil {
@@ -152,7 +153,7 @@ func (p *Pinset) withOptions(ctx context.Context, c clusterapi.Cid,
 		if err != nil {
 			return pin, err
 		}
-		if !consensus.OwnerOf(ctx).Sees(source) {
+		if !authz.OwnerOf(ctx).Sees(source) {
 			return pin, state.ErrNotFound
 		}
 		from, err := p.inheritedPin(ctx, source)
@@ -180,7 +181,7 @@ func (p *Pinset) withOptions(ctx context.Context, c clusterapi.Cid,
 // blocks.
 func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (clusterapi.Pin, error) {
 	pin := p.visiblePin(ctx, from)
-	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
+	source := from.WithoutExpired(p.o.Now()).ClaimOf(authz.OwnerOf(ctx).Name)
 	if !source.Pin.Defined() && len(from.Claims) == 1 {
 		source = from.Claims[0]
 	}

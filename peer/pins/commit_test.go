@@ -6,13 +6,13 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // A deploy script updates a pin to its own CID whenever the content is unchanged.
 func TestUpdateToTheSameCIDKeepsTheOptions(t *testing.T) {
-	r, ctx := start(t), consensus.AsOperator(t.Context())
+	r, ctx := start(t), authz.AsOperator(t.Context())
 	c := pinsOn(t, 1, testkit.PeerID(t))[0].Cid
 	expiry := time.Now().Add(time.Hour).Truncate(time.Second)
 	// Without a pin there is nothing to copy, so the request's options count.

@@ -8,7 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -68,7 +68,7 @@ func (p *Pinset) RequestedCopies(ctx context.Context, c clusterapi.Cid) (low, hi
 		return 0, 0, err
 	}
 	pin := entry.Pin
-	if claim, editable := consensus.OwnerOf(ctx).EditableClaim(entry.Claims); editable {
+	if claim, editable := authz.OwnerOf(ctx).EditableClaim(entry.Claims); editable {
 		pin, err = p.Allocator.requestedPin(ctx, claim)
 		if err != nil {
 			return 0, 0, err

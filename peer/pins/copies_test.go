@@ -3,7 +3,7 @@ package pins
 import (
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -26,7 +26,7 @@ func TestHandOverKeepsOwnCopies(t *testing.T) {
 		{stored{pinset.UnknownCopies, 3}, follower, false},
 		{follower, stored{pinset.UnknownCopies, 3}, false},
 	}
-	r, ctx := start(t), consensus.AsOperator(t.Context())
+	r, ctx := start(t), authz.AsOperator(t.Context())
 	for i, c := range cases {
 		entry := pinset.Entry{Cid: pintest.Cid(i)}
 		for owner, s := range map[string]stored{"ann": c.given, "bob": c.kept} {
@@ -40,7 +40,7 @@ func TestHandOverKeepsOwnCopies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := r.Accounts.HandOver(ctx, "ann", consensus.Owner{Name: "bob"}); err != nil {
+	if _, err := r.Accounts.HandOver(ctx, "ann", authz.Owner{Name: "bob"}); err != nil {
 		t.Fatal(err)
 	}
 	for i, c := range cases {

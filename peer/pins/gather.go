@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -220,7 +221,7 @@ func (ga *gatherer) pinOnto(ctx context.Context, pin clusterapi.Pin, bases []clu
 
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
 // quota is exceeded. The caller protects the pin's root with a hold.
-func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
+func (ga *gatherer) fetchMissing(ctx context.Context, payer authz.Owner, pin clusterapi.Pin,
 	o ipfs.FetchOptions) error {
 	whole, err := ga.node.Has(ctx, pin)
 	// A raw CID is a single block, which needs no fetch session.

@@ -8,6 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -25,14 +26,14 @@ func (*AccountPins) Kind() Kind { return Kind{Name: "pins", Singular: "a pin"} }
 func (*AccountPins) Needs(context.Context, pinset.Claim) error { return nil }
 
 // Roots implements Resource. The operator's claims have an empty owner, which would mean no claim
-// in a Root, so they are listed with the owner consensus.ByCluster.
+// in a Root, so they are listed with the owner authz.ByCluster.
 func (a *AccountPins) Roots(ctx context.Context, f func(Root) error) error {
 	return EachEntry(ctx, a.state, func(e pinset.Entry) error {
 		for _, c := range e.Claims {
-			if consensus.IsResource(c.Owner) {
+			if authz.IsResource(c.Owner) {
 				continue
 			}
-			root := Root{Cid: e.Cid, Account: c.Owner, Owner: cmp.Or(c.Owner, consensus.ByCluster),
+			root := Root{Cid: e.Cid, Account: c.Owner, Owner: cmp.Or(c.Owner, authz.ByCluster),
 				Name: c.Pin.Name}
 			if err := f(root); err != nil {
 				return err
@@ -49,7 +50,7 @@ const handOverPage = 64
 // affected. The claims count toward the receiver's quota, even beyond its limit. The owner of ctx
 // must have no quota.
 func (a *AccountPins) HandOver(ctx context.Context, from string,
-	to consensus.Owner) (moved int, err error) {
+	to authz.Owner) (moved int, err error) {
 	pins, err := a.state.Pins(ctx)
 	if err != nil {
 		return 0, err
@@ -69,7 +70,7 @@ func (a *AccountPins) HandOver(ctx context.Context, from string,
 
 // HandOverClaims is HandOver for the claims of one resource, such as a bucket. roots lists the
 // content of that resource, so no other pins are read.
-func (a *AccountPins) HandOverClaims(ctx context.Context, owner string, to consensus.Owner,
+func (a *AccountPins) HandOverClaims(ctx context.Context, owner string, to authz.Owner,
 	roots func(context.Context, func(Root) error) error) error {
 	// The result is unused: the call waits until this peer has applied all acknowledged claims.
 	if _, err := a.state.Pins(ctx); err != nil {
@@ -98,7 +99,7 @@ func (a *AccountPins) HandOverClaims(ctx context.Context, owner string, to conse
 
 // handOverSome hands over the claims on distinct CIDs in one commit, and counts their pins.
 func (a *AccountPins) handOverSome(ctx context.Context, cids []clusterapi.Cid, from string,
-	to consensus.Owner) (moved int, err error) {
+	to authz.Owner) (moved int, err error) {
 	sizes, err := a.sizesToCharge(ctx, cids, from, to)
 	if err != nil {
 		return 0, err
@@ -123,7 +124,7 @@ func (a *AccountPins) handOverSome(ctx context.Context, cids []clusterapi.Cid, f
 
 // givenBy returns a filter for the claims of the giver, which is an account or a resource.
 func givenBy(from string) func(pinset.Claim) bool {
-	return func(c pinset.Claim) bool { return consensus.AccountOf(c) == from || c.Owner == from }
+	return func(c pinset.Claim) bool { return authz.AccountOf(c) == from || c.Owner == from }
 }
 
 // claimsOnlyRoot reports whether an account or a resource has claims on a pin, and all are direct.
@@ -136,7 +137,7 @@ func claimsOnlyRoot(e pinset.Entry, who string) bool {
 // sizesToCharge returns the bytes to charge the receiver for each CID that the giver has a claim
 // on. It measures pins that no quota has counted so far, or only provisionally.
 func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, from string,
-	to consensus.Owner) (map[clusterapi.Cid]uint64, error) {
+	to authz.Owner) (map[clusterapi.Cid]uint64, error) {
 	sizes := make(map[clusterapi.Cid]uint64)
 	if !to.Limited() {
 		return sizes, nil
@@ -187,12 +188,12 @@ func (p *Pinset) LocalSize(ctx context.Context, c clusterapi.Cid) (uint64, error
 // handOverOps returns the operations that hand over the claims on a CID, or none. bytes is the
 // size that the receiver is charged.
 func (a *AccountPins) handOverOps(ctx context.Context, c clusterapi.Cid, bytes uint64, from string,
-	to consensus.Owner) ([]pinset.Op, error) {
+	to authz.Owner) ([]pinset.Op, error) {
 	entry, err := a.state.Local().Entry(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	ofAccount := func(c pinset.Claim) bool { return consensus.AccountOf(c) == from }
+	ofAccount := func(c pinset.Claim) bool { return authz.AccountOf(c) == from }
 	given := givenBy(from)
 	if !slices.ContainsFunc(entry.Claims, given) {
 		return nil, nil

@@ -7,6 +7,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -16,7 +17,7 @@ import (
 func TestHandOverChargesByMode(t *testing.T) {
 	const direct, recursive = clusterapi.PinModeDirect, clusterapi.PinModeRecursive
 	type claims map[string]clusterapi.PinMode
-	r, ctx := start(t), consensus.AsOperator(t.Context())
+	r, ctx := start(t), authz.AsOperator(t.Context())
 	for name, c := range map[string]struct {
 		claims    claims
 		uncharged string
@@ -43,7 +44,7 @@ func TestHandOverChargesByMode(t *testing.T) {
 			}
 		}
 		testkit.Must(t, records.Commit(ctx, r.o.Consensus, entry.OpsWithCharges(charges)...))
-		heir := consensus.Owner{Name: name + "heir", MaxBytes: 1}
+		heir := authz.Owner{Name: name + "heir", MaxBytes: 1}
 		moved, err := r.Accounts.HandOver(ctx, name+"giver", heir)
 		testkit.Must(t, err)
 		used, err := r.o.Consensus.Usage(ctx, heir.Name)
@@ -56,7 +57,7 @@ func TestHandOverChargesByMode(t *testing.T) {
 
 // A provisional charge may cover only the root, so the receiver must not inherit its size.
 func TestHandOverMeasuresProvisionalCharges(t *testing.T) {
-	r, ctx := start(t), consensus.AsOperator(t.Context())
+	r, ctx := start(t), authz.AsOperator(t.Context())
 	for _, payer := range []string{"giver", "other"} {
 		root, _ := r.addTree(payer)
 		whole, err := root.Size()
@@ -77,11 +78,11 @@ func TestHandOverMeasuresProvisionalCharges(t *testing.T) {
 		claim("giver", "giver", clusterapi.PinModeRecursive)
 		claim(payer, payer, clusterapi.PinModeRecursive)
 		claim("third", "third", clusterapi.PinModeDirect)
-		options := consensus.CommitOptions{Payer: &consensus.Owner{Name: paid.Account, MaxBytes: whole}}
+		options := consensus.CommitOptions{Payer: &authz.Owner{Name: paid.Account, MaxBytes: whole}}
 		done, err := r.o.Consensus.Commit(ctx, options, entry.Op().WithKnownSize(whole))
 		testkit.Must(t, cmp.Or(err, done.Err()))
 
-		heir := consensus.Owner{Name: payer + "heir", MaxBytes: 1}
+		heir := authz.Owner{Name: payer + "heir", MaxBytes: 1}
 		_, err = r.Accounts.HandOver(ctx, payer+"giver", heir)
 		testkit.Must(t, err)
 		if used, err := r.o.Consensus.Usage(ctx, heir.Name); err != nil || used.Bytes != whole {

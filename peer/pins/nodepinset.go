@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -36,7 +37,7 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 	if err != nil {
 		return false, fmt.Errorf("read pin of %s: %w", c, err)
 	}
-	own := entry.PinOf(consensus.OwnerOf(ctx).Name)
+	own := entry.PinOf(authz.OwnerOf(ctx).Name)
 	return own.Defined() && own.MaxDepth != 0 && !own.ExpiredAt(p.o.Now()), nil
 }
 
@@ -50,7 +51,7 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 // lock. When the commit fails or is cancelled, PinAndCommit removes the local pin.
 func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi.PinMode,
 	name string, stored bool) (await func(context.Context) error, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	wanted := clusterapi.PinWithOpts(clusterapi.NewCid(c), clusterapi.PinOptions{Mode: mode})
@@ -60,7 +61,7 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi
 			return nil, err
 		}
 		// Refuse a change from recursive to direct now, before the local pin is changed.
-		if err := checkMode(wanted, old.PinOf(consensus.OwnerOf(ctx).Name)); err != nil {
+		if err := checkMode(wanted, old.PinOf(authz.OwnerOf(ctx).Name)); err != nil {
 			return nil, err
 		}
 		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
@@ -91,7 +92,7 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted clusterapi.Pin,
 	if err != nil {
 		return nil, err
 	}
-	claim := done.PinOf(consensus.OwnerOf(ctx).Name)
+	claim := done.PinOf(authz.OwnerOf(ctx).Name)
 	return p.awaitHolders(done.Pin, claim, done.index, gathered.source(wanted.Cid, p.o.ID)), nil
 }
 
@@ -119,7 +120,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 		return nil, fmt.Errorf("read pin of %s: %w", from, err)
 	}
 	pin, err := p.inheritedPin(ctx, old)
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	// An expired pin counts as missing, because the new pin would inherit its expiry.
 	if err == nil && (!who.Sees(old) || pin.ExpiredAt(p.o.Now())) {
 		err = state.ErrNotFound
@@ -148,7 +149,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 // pin's current entry. See PinAndCommit for the result await.
 func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, entry pinset.Entry,
 	pin clusterapi.Pin) (await func(context.Context) error, err error) {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
 	// Prefer the holders of the earlier version, because they have most of the blocks.
 	wanted.Allocations = pin.Allocations

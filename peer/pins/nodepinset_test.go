@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -22,7 +22,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	}
 	pinned, progress := make(chan error), new(merkledag.ProgressTracker)
 	go func() {
-		_, err := r.ForNode().PinAndCommit(progress.DeriveContext(consensus.AsOperator(t.Context())),
+		_, err := r.ForNode().PinAndCommit(progress.DeriveContext(authz.AsOperator(t.Context())),
 			root.Cid(), clusterapi.PinModeRecursive, "", false)
 		pinned <- err
 	}()
@@ -33,7 +33,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	if err := <-pinned; err != nil {
 		t.Error(err)
 	}
-	if whole, err := r.Whole(consensus.AsOperator(t.Context()), Write{},
+	if whole, err := r.Whole(authz.AsOperator(t.Context()), Write{},
 		clusterapi.NewCid(root.Cid())); !whole || err != nil {
 		t.Errorf("all blocks are here: %t, %v", whole, err)
 	}

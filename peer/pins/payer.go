@@ -3,18 +3,18 @@ package pins
 import (
 	"errors"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // wrongPayer reports that a change must be charged to another account.
-type wrongPayer struct{ want consensus.Owner }
+type wrongPayer struct{ want authz.Owner }
 
 func (wrongPayer) Error() string { return "the resource has just been handed over; try again" }
 
 // CheckPayer returns an error unless the payer of a commit is the owner of a resource. A decision
 // returns that error to FollowPayer or StoreAndClaim. Its commit must depend on the record of the
 // owner.
-func CheckPayer(payer, owner consensus.Owner) error {
+func CheckPayer(payer, owner authz.Owner) error {
 	if payer.Name != owner.Name {
 		return wrongPayer{owner}
 	}
@@ -22,7 +22,7 @@ func CheckPayer(payer, owner consensus.Owner) error {
 }
 
 // FollowPayer calls commit. After an error of CheckPayer it calls it again with the right payer.
-func FollowPayer(payer consensus.Owner, commit func(payer consensus.Owner) error) error {
+func FollowPayer(payer authz.Owner, commit func(payer authz.Owner) error) error {
 	for {
 		err := commit(payer)
 		wrong, ok := errors.AsType[wrongPayer](err)

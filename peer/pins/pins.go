@@ -12,7 +12,7 @@
 //
 //   - A claim is one owner's demand for a CID. A pin exists while it has claims. A pin's
 //     entry is the pin with all its claims; see [pinset.Entry].
-//   - The owner of ctx is the account that a call acts for; see [consensus.OwnerOf].
+//   - The owner of ctx is the account that a call acts for; see [authz.OwnerOf].
 //   - A value, or record, is a key with data in the replicated state, apart from the pins.
 //   - A [Resource] is a kind of thing that accounts own, such as buckets. Its roots are the
 //     references from its records to content.
@@ -63,6 +63,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -106,7 +107,7 @@ type Options struct {
 	Logger     *slog.Logger
 }
 
-// Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its
+// Pinset changes pins on behalf of the owner of each call's context, see authz.OwnerOf. Its
 // methods and its exported parts may be called from any goroutine. No part refers back to it.
 type Pinset struct {
 	Allocator *Allocator
@@ -177,7 +178,7 @@ func (p *Pinset) PinGet(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, 
 func (p *Pinset) PinRevision(ctx context.Context,
 	c clusterapi.Cid) (clusterapi.Pin, uint64, error) {
 	entry, err := p.currentEntry(ctx, c)
-	if err == nil && !consensus.OwnerOf(ctx).Sees(entry) {
+	if err == nil && !authz.OwnerOf(ctx).Sees(entry) {
 		return clusterapi.Pin{}, 0, state.ErrNotFound
 	}
 	return p.visiblePin(ctx, entry), entry.Revision, err
@@ -185,7 +186,7 @@ func (p *Pinset) PinRevision(ctx context.Context,
 
 // visiblePin returns a pin as the owner of ctx sees it.
 func (p *Pinset) visiblePin(ctx context.Context, e pinset.Entry) clusterapi.Pin {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	return who.Mask(e).SeenBy(who.Name, p.o.Now())
 }
 
@@ -206,13 +207,13 @@ func (p *Pinset) currentEntry(ctx context.Context, c clusterapi.Cid) (pinset.Ent
 // Claims returns the claims on a CID that the owner of ctx may see. The error is state.ErrNotFound
 // when there is no pin.
 func (p *Pinset) Claims(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
-	return p.visibleClaims(ctx, c, consensus.KindClaim)
+	return p.visibleClaims(ctx, c, authz.KindClaim)
 }
 
 // Owners returns the claims on a CID without their options. It includes all accounts whose pins the
 // owner of ctx may see.
 func (p *Pinset) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
-	claims, err := p.visibleClaims(ctx, c, consensus.KindPin)
+	claims, err := p.visibleClaims(ctx, c, authz.KindPin)
 	for i := range claims {
 		claims[i].Pin = clusterapi.Pin{}
 	}
@@ -220,14 +221,14 @@ func (p *Pinset) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, 
 }
 
 func (p *Pinset) visibleClaims(ctx context.Context, c clusterapi.Cid,
-	as consensus.ResourceKind) ([]pinset.Claim, error) {
+	as authz.ResourceKind) ([]pinset.Claim, error) {
 	entry, err := p.currentEntry(ctx, c)
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	if err == nil && !who.Sees(entry) {
 		return nil, state.ErrNotFound
 	}
 	return slices.DeleteFunc(entry.Claims, func(c pinset.Claim) bool {
-		return !who.May(consensus.See, as, consensus.AccountOf(c))
+		return !who.May(authz.See, as, authz.AccountOf(c))
 	}), err
 }
 
@@ -248,7 +249,7 @@ func (p *Pinset) Pin(ctx context.Context, c clusterapi.Cid,
 func (p *Pinset) PinWith(ctx context.Context, w Write, c clusterapi.Cid,
 	opts clusterapi.PinOptions) (clusterapi.Pin, error) {
 	done, err := p.commitClaim(ctx, w, c, p.withOptions(ctx, c, opts))
-	return done.SeenBy(consensus.OwnerOf(ctx).Name, p.o.Now()), err
+	return done.SeenBy(authz.OwnerOf(ctx).Name, p.o.Now()), err
 }
 
 // Unpin removes the claim of the owner of ctx, and returns the pin as it was. The cluster holds the

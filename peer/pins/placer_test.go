@@ -11,7 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -62,7 +62,7 @@ func TestRestoreIntoOtherMembers(t *testing.T) {
 		t.Run(fmt.Sprint(test.sizes), func(t *testing.T) {
 			members := r.withMembers(test.sizes...)
 			saved := lostPins(i*pins, pins)
-			ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(nil)
+			ctx, restore := authz.AsOperator(t.Context()), r.BeginRestore(nil)
 			for batch := range slices.Chunk(saved, 100) {
 				testkit.Must(t, restore.Commit(ctx, batch, nil, nothingStays))
 			}
@@ -85,7 +85,7 @@ func TestRestoreKeepsVersionsTogether(t *testing.T) {
 	for i := range saved {
 		saved[i].Family = []byte("site")
 	}
-	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(nil)
+	ctx, restore := authz.AsOperator(t.Context()), r.BeginRestore(nil)
 	for batch := range slices.Chunk(saved, 3) {
 		testkit.Must(t, restore.Commit(ctx, batch, nil, nothingStays))
 	}

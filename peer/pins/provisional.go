@@ -9,6 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -135,7 +136,7 @@ func (m *sizeMeter) refuseClaims(ctx context.Context, entry pinset.Entry,
 // exceeding a quota.
 func refusalOps(claims []pinset.Claim, refused func(pinset.Claim) bool) (ops []pinset.Op) {
 	for _, c := range claims {
-		if refused(c) && consensus.IsResource(c.Owner) {
+		if refused(c) && authz.IsResource(c.Owner) {
 			ops = append(ops, pinset.SetValueOp(consensus.RefusedKeys+c.Owner, nil))
 		}
 	}

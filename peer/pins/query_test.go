@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -32,7 +33,7 @@ func TestQueryPages(t *testing.T) {
 		ops = append(ops, pinset.PinOp(clusterapi.PinWithOpts(c, clusterapi.PinOptions{Name: fmt.Sprintf("%04d", i),
 			Metadata: map[string]string{"half": fmt.Sprint(i % 2), "third": fmt.Sprint(i % 3)}})))
 	}
-	if _, err := state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+	if _, err := state.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 		ops...); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/testkit"
@@ -14,7 +15,7 @@ import (
 
 // The APIs take the status of a refusal from its error.
 func TestRefusedPinsAreTheClientsFault(t *testing.T) {
-	r, ctx := start(t), consensus.AsOperator(t.Context())
+	r, ctx := start(t), authz.AsOperator(t.Context())
 	some := pinsOn(t, 2, testkit.PeerID(t))
 	data, shard := some[0], some[1]
 	shard.Type, shard.MaxDepth = clusterapi.ShardType, 1

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/request"
@@ -124,7 +125,7 @@ func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 
 // Removals lists the latest removals that have removed pins, and that the owner of ctx can undo.
 func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	for from := removedSpace; len(latest) < limit; {
@@ -159,13 +160,13 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err
 
 // restorable decodes the pins of a removal. It fails unless the owner of ctx may restore them all.
 func restorable(ctx context.Context, values []pinset.Value) ([]removedPin, error) {
-	who, gone := consensus.OwnerOf(ctx), make([]removedPin, len(values))
+	who, gone := authz.OwnerOf(ctx), make([]removedPin, len(values))
 	for i, value := range values {
 		if err := json.Unmarshal(value.Data, &gone[i]); err != nil {
 			return nil, fmt.Errorf("read removed pin %s: %w", value.Key, err)
 		}
 		for _, claim := range gone[i].Claims {
-			if !who.May(consensus.Change, consensus.KindClaim, consensus.AccountOf(claim)) {
+			if !who.May(authz.Change, authz.KindClaim, authz.AccountOf(claim)) {
 				return nil, notOwnerError(gone[i].Cid)
 			}
 		}
@@ -186,7 +187,7 @@ func countPins(gone []removedPin) int {
 // keeps pins that have been re-created since. Owners can undo only the removal of claims that they
 // may change. Restored claims of other owners no longer count toward a quota.
 func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r Removal, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return r, err
 	}
 	if id == "" || strings.Contains(id, "/") {
@@ -238,10 +239,10 @@ func (p *Pinset) restoreClaim(ctx context.Context, c clusterapi.Cid, claim pinse
 	if claim.Pin.ExpiredAt(p.o.Now()) {
 		return nil
 	}
-	if who := consensus.OwnerOf(ctx); consensus.AccountOf(claim) == who.Name {
+	if who := authz.OwnerOf(ctx); authz.AccountOf(claim) == who.Name {
 		claim.Account = who.ClaimOf(claim.Owner).Account
 	} else { // another account's claim must not count against the caller's quota
-		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
+		ctx = authz.WithOwner(ctx, authz.Owner{Name: claim.Owner})
 	}
 	_, err := p.updateEntry(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if e.PinOf(claim.Owner).Defined() {

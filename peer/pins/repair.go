@@ -12,6 +12,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -184,7 +185,7 @@ func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, re
 		if !kind.Counted || r.Prefix != "" && !strings.HasPrefix(r.Prefix, kind.ClaimPrefix) {
 			continue
 		}
-		if err := r.eachRoot(consensus.AsOperator(ctx), resource, root); err != nil {
+		if err := r.eachRoot(authz.AsOperator(ctx), resource, root); err != nil {
 			return fmt.Errorf("list the content of the %s: %w", kind.Name, err)
 		}
 	}
@@ -272,7 +273,7 @@ func (r repair) repairOps(ctx context.Context, c clusterapi.Cid, byOwner map[str
 			}
 			continue
 		}
-		payer := consensus.CommitOptions{Payer: &consensus.Owner{Name: t.root.Account}}
+		payer := consensus.CommitOptions{Payer: &authz.Owner{Name: t.root.Account}}
 		change := useChange{name: t.root.Name, delta: t.roots - t.uses}
 		entry, err = r.allocator.addUses(ctx, Write{options: payer, restoring: true}, entry, owner,
 			change)
@@ -289,7 +290,7 @@ func (r repair) repairOps(ctx context.Context, c clusterapi.Cid, byOwner map[str
 	// Drop the charges of accounts that have no claim left.
 	charges = slices.DeleteFunc(charges, func(charge pinset.StoredCharge) bool {
 		return !slices.ContainsFunc(entry.Claims,
-			func(c pinset.Claim) bool { return consensus.AccountOf(c) == charge.Account })
+			func(c pinset.Claim) bool { return authz.AccountOf(c) == charge.Account })
 	})
 	return entry.OpsWithCharges(charges), nil
 }
@@ -300,7 +301,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
 	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
 	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim never has
-	account := consensus.AccountOf(old)
+	account := authz.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.PinOf(account), Copies: e.ClaimOf(account).Copies}
 	claim, err := r.allocator.mergedClaim(ctx, claim, old)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -27,7 +28,7 @@ type albums struct {
 }
 
 func (*albums) Kind() Kind {
-	return Kind{Name: "albums", Singular: "an album", ClaimPrefix: consensus.ClaimPrefix("albums"),
+	return Kind{Name: "albums", Singular: "an album", ClaimPrefix: authz.ClaimPrefix("albums"),
 		Counted: true}
 }
 
@@ -52,7 +53,7 @@ func (a *albums) Needs(_ context.Context, c pinset.Claim) error {
 	return a.fails
 }
 
-func (*albums) HandOver(context.Context, string, consensus.Owner) (int, error) { return 0, nil }
+func (*albums) HandOver(context.Context, string, authz.Owner) (int, error) { return 0, nil }
 
 // withAlbum is a pinset with one album of the account ann, and one piece of content.
 type withAlbum struct {
@@ -64,7 +65,7 @@ type withAlbum struct {
 
 func startWithAlbum(t *testing.T) withAlbum {
 	r := start(t)
-	w := withAlbum{running: r, albums: &albums{}, ctx: consensus.AsOperator(t.Context())}
+	w := withAlbum{running: r, albums: &albums{}, ctx: authz.AsOperator(t.Context())}
 	testkit.Must(t, r.Resources.Register(w.albums))
 	return w.about("content")
 }
@@ -72,14 +73,14 @@ func startWithAlbum(t *testing.T) withAlbum {
 // about returns the same pinset with other content.
 func (w withAlbum) about(content string) withAlbum {
 	w.root = Root{Cid: clusterapi.NewCid(merkledag.NewRawNode([]byte(content)).Cid()), Account: "ann",
-		Owner: consensus.ClaimPrefix("albums") + "holiday", Name: "holiday"}
+		Owner: authz.ClaimPrefix("albums") + "holiday", Name: "holiday"}
 	return w
 }
 
 // use adds uses of the content to the claim of an owner, or releases them.
 func (w withAlbum) use(owner string, n int) {
 	w.t.Helper()
-	ann := consensus.WithOwner(w.ctx, consensus.Owner{Name: "ann", Confined: true})
+	ann := authz.WithOwner(w.ctx, authz.Owner{Name: "ann", Confined: true})
 	uses := slices.Repeat([]records.Use{{Cid: w.root.Cid, Name: "holiday", Release: n < 0}},
 		max(n, -n))
 	_, err := w.CommitUses(ann, consensus.CommitOptions{}, owner, nil,
@@ -95,7 +96,7 @@ func (w withAlbum) claims() (described string) {
 	entry, err := w.o.Consensus.Local().Entry(w.ctx, w.root.Cid)
 	testkit.Must(w.t, err)
 	for _, c := range entry.Claims {
-		described += fmt.Sprintf("[%s of %s: %d]", c.Owner, consensus.AccountOf(c), records.Uses(c.Pin))
+		described += fmt.Sprintf("[%s of %s: %d]", c.Owner, authz.AccountOf(c), records.Uses(c.Pin))
 	}
 	return described
 }
@@ -173,7 +174,7 @@ func TestRepairDuringTwoWrites(t *testing.T) {
 func TestClaimsStayInDoubt(t *testing.T) {
 	w := startWithAlbum(t)
 	w.use(w.root.Owner, 1)
-	w.use(consensus.ClaimPrefix("songs")+"1", 1)
+	w.use(authz.ClaimPrefix("songs")+"1", 1)
 	before := w.claims()
 	w.albums.fails = errors.New("a record is damaged")
 	if err := w.Repair(w.ctx, noQuota()); !errors.Is(err, w.albums.fails) {
@@ -192,7 +193,7 @@ func TestUnpinAsksTheResource(t *testing.T) {
 	w := startWithAlbum(t)
 	w.use(w.root.Owner, 1)
 	as := func(name string, apart bool) context.Context {
-		return consensus.WithOwner(w.ctx, consensus.Owner{Name: name, Confined: true, Tenant: apart})
+		return authz.WithOwner(w.ctx, authz.Owner{Name: name, Confined: true, Tenant: apart})
 	}
 	for _, test := range []struct {
 		who    string
@@ -230,12 +231,12 @@ func TestRegisterRefusesFaultyKinds(t *testing.T) {
 	var reg Registry
 	testkit.Must(t, reg.Register(&albums{}))
 	for want, kind := range map[string]Kind{
-		"needs both Name and One":   {Name: "songs"},
-		"use consensus.ClaimPrefix": {Name: "songs", Singular: "a song", ClaimPrefix: "song "},
-		"no ClaimPrefix":            {Name: "songs", Singular: "a song", Counted: true},
-		"or the claims of pins":     {Name: "pins", Singular: "a pin"},
+		"needs both Name and One": {Name: "songs"},
+		"use authz.ClaimPrefix":   {Name: "songs", Singular: "a song", ClaimPrefix: "song "},
+		"no ClaimPrefix":          {Name: "songs", Singular: "a song", Counted: true},
+		"or the claims of pins":   {Name: "pins", Singular: "a pin"},
 		"or the claims of albums": {Name: "songs", Singular: "a song",
-			ClaimPrefix: consensus.ClaimPrefix("albums")},
+			ClaimPrefix: authz.ClaimPrefix("albums")},
 	} {
 		if err := reg.Register(kindOnly{kind: kind}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want an error with %q", kind, err, want)

@@ -11,6 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -21,7 +22,7 @@ import (
 //
 // A resource's records are replicated values, which backups include. If a restore must not revert
 // some of them, such as locks, the resource implements restore.RuleProvider too. Its methods act
-// for the operator. HandOver must refuse a context without an owner, see consensus.CheckOwner.
+// for the operator. HandOver must refuse a context without an owner, see authz.CheckOwner.
 type Resource interface {
 	Kind() Kind
 	// Roots calls f for each reference from a record to content, in all accounts. It includes every
@@ -34,7 +35,7 @@ type Resource interface {
 	// HandOver gives the records of an account to another account, and returns their number. The
 	// operator's account is "". The core moves the records' claims afterwards. After an error, a
 	// second call moves the rest.
-	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
+	HandOver(ctx context.Context, from string, to authz.Owner) (int, error)
 }
 
 // OldDataRepairer is a Resource whose records an earlier release may have left inconsistent.
@@ -48,7 +49,7 @@ type OldDataRepairer interface {
 type Kind struct {
 	Name     string // the plural name of the resource, such as "buckets"
 	Singular string // the singular for messages, such as "a bucket"
-	// ClaimPrefix begins the owner name of each of the resource's claims, see consensus.ClaimPrefix.
+	// ClaimPrefix begins the owner name of each of the resource's claims, see authz.ClaimPrefix.
 	// It is empty if the resource makes no claims. Only then may the resource keep content without a
 	// claim.
 	ClaimPrefix string
@@ -79,9 +80,9 @@ func (reg *Registry) Register(r Resource) error {
 	switch {
 	case kind.Name == "" || kind.Singular == "":
 		return fmt.Errorf("the kind of the resource %T needs both Name and One", r)
-	case kind.ClaimPrefix != "" && !consensus.IsResource(kind.ClaimPrefix):
+	case kind.ClaimPrefix != "" && !authz.IsResource(kind.ClaimPrefix):
 		return fmt.Errorf("the claims of %s would count as those of accounts; use "+
-			"consensus.ClaimPrefix(%q)", kind.Name, kind.Name)
+			"authz.ClaimPrefix(%q)", kind.Name, kind.Name)
 	case kind.Counted && kind.ClaimPrefix == "":
 		return fmt.Errorf("%s have counted claims, but no ClaimPrefix", kind.Name)
 	}
@@ -115,7 +116,7 @@ func (reg *Registry) KindOf(c pinset.Claim) Kind {
 
 // resourceOf returns the resource that owns a claim, or nil for the claim of an account.
 func (reg *Registry) resourceOf(c pinset.Claim) Resource {
-	if !consensus.IsResource(c.Owner) {
+	if !authz.IsResource(c.Owner) {
 		return nil
 	}
 	for _, r := range reg.registered {
@@ -146,7 +147,7 @@ func (reg *Registry) whyNeeded(ctx context.Context, on clusterapi.Cid, c pinset.
 		return nil
 	}
 	c.Pin.Cid = on
-	return r.Needs(consensus.WithStale(consensus.AsOperator(ctx)), c)
+	return r.Needs(consensus.WithStale(authz.AsOperator(ctx)), c)
 }
 
 // Confidential is a Resource with records whose keys and data must both be unreadable without the
@@ -187,7 +188,7 @@ func (reg *Registry) IsConfidential(ctx context.Context, key string) (is bool, e
 func (reg *Registry) BeginGC(ctx context.Context) (done func() error, err error) {
 	var all []func() error
 	err = reg.eachConfidential(func(c Confidential) error {
-		one, err := c.BeginGC(consensus.AsOperator(ctx))
+		one, err := c.BeginGC(authz.AsOperator(ctx))
 		all = append(all, one)
 		return err
 	})

@@ -13,6 +13,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/spill"
 )
@@ -70,7 +71,7 @@ func (s *spillSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	if err != nil {
 		return size, err
 	}
-	err = s.gatherer.fetchMissing(ctx, consensus.OwnerOf(ctx), pin, ipfs.FetchOptions{Base: base,
+	err = s.gatherer.fetchMissing(ctx, authz.OwnerOf(ctx), pin, ipfs.FetchOptions{Base: base,
 		Watch: func(idle time.Duration) error {
 			if idleTimeout > 0 && idle > idleTimeout {
 				return ipfs.ErrNoProgress
@@ -98,7 +99,7 @@ func (s *spillSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 func (s *spillSpace) measure(ctx context.Context, pin clusterapi.Pin,
 	base clusterapi.Cid) (size spill.Size, err error) {
 	node, whole := s.gatherer.node, true
-	if base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 {
+	if base.Defined() && authz.OwnerOf(ctx).MaxBytes == 0 {
 		still, err := s.gatherer.baseOf(ctx, pin)
 		size.Estimated = err == nil && still == base
 	}

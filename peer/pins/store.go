@@ -7,6 +7,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -16,14 +17,14 @@ import (
 type Store = func(context.Context, Write, ipld.DAGService) ([]clusterapi.Cid, error)
 
 // DecideFor is a Decide that also gets the payer of the commit, for CheckPayer.
-type DecideFor = func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error)
+type DecideFor = func(context.Context, authz.Owner) ([]records.Use, []pinset.Op, error)
 
 // StoreAndClaim stores content with store, and commits a change with CommitUses. It returns when
 // enough peers hold the content. store may be nil if the change has no new content. It runs once,
 // even if decide names another payer with CheckPayer.
 func (p *Pinset) StoreAndClaim(ctx context.Context, o consensus.CommitOptions, owner string,
 	store Store, decide DecideFor) error {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return err
 	}
 	await, err := p.storeAndCommit(ctx, o, owner, store, decide)
@@ -50,7 +51,7 @@ func (p *Pinset) storeAndCommit(ctx context.Context, o consensus.CommitOptions, 
 		}
 	}
 	w.options = o
-	err = FollowPayer(o.PayerFor(ctx), func(payer consensus.Owner) (err error) {
+	err = FollowPayer(o.PayerFor(ctx), func(payer authz.Owner) (err error) {
 		w.options.Payer = &payer
 		await, err = p.commitUses(ctx, w, owner, gained,
 			func(ctx context.Context) ([]records.Use, []pinset.Op, error) { return decide(ctx, payer) })

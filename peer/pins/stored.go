@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -34,9 +35,9 @@ type MeasuredPin struct {
 
 // op returns the operation that stores the pin's entry. The payer is charged the measured size,
 // even if another account claims the whole DAG.
-func (m MeasuredPin) op(payer consensus.Owner, e pinset.Entry) pinset.Op {
+func (m MeasuredPin) op(payer authz.Owner, e pinset.Entry) pinset.Op {
 	needsMore := slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
-		return m.MaxDepth == 0 && c.Pin.MaxDepth != 0 && consensus.AccountOf(c) == payer.Name
+		return m.MaxDepth == 0 && c.Pin.MaxDepth != 0 && authz.AccountOf(c) == payer.Name
 	})
 	if needsMore {
 		return e.Op()
@@ -70,7 +71,7 @@ func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []Measure
 				}
 				entries, err := p.Allocator.claimAllStored(ctx, w, owner, stored)
 				for i, entry := range entries {
-					ops = append(ops, stored[i].op(consensus.OwnerOf(ctx), entry))
+					ops = append(ops, stored[i].op(authz.OwnerOf(ctx), entry))
 					covered[entry.Cid] = entry.Pin.MaxDepth != stored[i].MaxDepth
 				}
 				return ops, err
@@ -127,7 +128,7 @@ func (a *Allocator) claimStored(ctx context.Context, w Write, owner string,
 	placing := w
 	placing.anyHolders = s.MaxDepth == 0 && e.Pin.Defined() && e.Pin.MaxDepth != 0
 	placing.inheritsHolders = !e.Pin.Defined() && len(s.Holders) > 0
-	e, err = a.Claim(ctx, placing, e, consensus.OwnerOf(ctx).ClaimOf(owner), s.Pin)
+	e, err = a.Claim(ctx, placing, e, authz.OwnerOf(ctx).ClaimOf(owner), s.Pin)
 	if err != nil || len(s.Predecessors) == 0 || placing.anyHolders ||
 		s.Unchanged && s.keepsHolders(e) {
 		return e, err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -123,7 +123,7 @@ func (row restoreCase) run(t *testing.T, r *running, first int, withUse bool) {
 		members[len(members)-1].ID = r.o.ID
 	}
 	pins, holders := row.backUp(t, r.o.ID, first, withUse)
-	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(holders)
+	ctx, restore := authz.AsOperator(t.Context()), r.BeginRestore(holders)
 	for batch := range slices.Chunk(pins, 40) {
 		testkit.Must(t, restore.Commit(ctx, batch, nil, nothingStays))
 	}

@@ -10,7 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -46,7 +46,7 @@ func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry
 // removed, except those that a resource needs. The error is state.ErrNotFound when there is no pin.
 func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 	e pinset.Entry) (pinset.Entry, error) {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {
 		return e, state.ErrNotFound
 	}
@@ -55,15 +55,15 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 	}
 	var reason error // the refusal for the first visible claim that a resource still needs
 	rest := e.Without(func(c pinset.Claim) bool {
-		account := consensus.AccountOf(c)
-		if !who.May(consensus.See, consensus.KindPin, account) {
+		account := authz.AccountOf(c)
+		if !who.May(authz.See, authz.KindPin, account) {
 			return false
 		}
 		if err := reg.whyNeeded(ctx, e.Cid, c); err != nil {
 			reason = cmp.Or(reason, err)
 			return false
 		}
-		return who.May(consensus.Change, consensus.KindClaim, account)
+		return who.May(authz.Change, authz.KindClaim, account)
 	})
 	if len(rest.Claims) == len(e.Claims) {
 		return e, cmp.Or(reason, notOwnerError(e.Cid))
@@ -88,7 +88,7 @@ func (p *Pinset) endClaim(ctx context.Context,
 // state.ErrNotFound if the owner of ctx has no claim.
 func (p *Pinset) UnpinOwn(ctx context.Context, c clusterapi.Cid) (pin clusterapi.Pin, err error) {
 	_, err = p.updateEntry(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		if !e.PinOf(consensus.OwnerOf(ctx).Name).Defined() {
+		if !e.PinOf(authz.OwnerOf(ctx).Name).Defined() {
 			return e, fmt.Errorf("you have no pin of your own on %s%.0w", c, state.ErrNotFound)
 		}
 		pin = p.visiblePin(ctx, e)

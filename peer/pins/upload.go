@@ -13,7 +13,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
@@ -67,7 +67,7 @@ func (p *Pinset) Whole(ctx context.Context, w Write, c clusterapi.Cid) (bool, er
 // immediately.
 func (p *Pinset) PinUploaded(ctx context.Context, w Write, c clusterapi.Cid,
 	o clusterapi.PinOptions, holders []peer.ID) (await func(context.Context) error, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	wanted := clusterapi.PinWithOpts(c, o)
@@ -94,11 +94,11 @@ func (p *Pinset) PinUploaded(ctx context.Context, w Write, c clusterapi.Cid,
 // error has the status 409 unless the owner of ctx sees a pin of base.
 func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base clusterapi.Cid,
 	o clusterapi.PinOptions) (await func(context.Context) error, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	earlier, err := p.currentEntry(ctx, base)
-	if errors.Is(err, state.ErrNotFound) || err == nil && !consensus.OwnerOf(ctx).Sees(earlier) {
+	if errors.Is(err, state.ErrNotFound) || err == nil && !authz.OwnerOf(ctx).Sees(earlier) {
 		return nil, httperr.With(http.StatusConflict,
 			fmt.Errorf("the base %s is not pinned; upload all of the content", base))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -39,7 +40,7 @@ type NewContent struct {
 // needs.
 func (p *Pinset) CommitUses(ctx context.Context, o consensus.CommitOptions, owner string,
 	gained []NewContent, decide Decide) (await func(context.Context) error, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	var w Write
@@ -175,7 +176,7 @@ func (a *Allocator) claimUses(ctx context.Context, w Write, owner string,
 		// Remove the short-lived claim that protected the uploaded content. Do so after adding the use,
 		// so that the pin keeps its holders.
 		if change.uploaded {
-			rest := next.Without(temporaryClaimOf(consensus.OwnerOf(ctx).Name, a.now()))
+			rest := next.Without(temporaryClaimOf(authz.OwnerOf(ctx).Name, a.now()))
 			next = a.TrimHolders(ctx, w, rest)
 		}
 		if replaces {

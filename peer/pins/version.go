@@ -8,6 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/spill"
@@ -39,7 +40,7 @@ func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) e
 // spillToEarlierHolder makes a holder of the earlier version the spill target of a pin, unless this
 // peer has either version. If that holder fails, spilled is false, and this peer can still fetch
 // the content itself.
-func (ga *gatherer) spillToEarlierHolder(ctx context.Context, payer consensus.Owner,
+func (ga *gatherer) spillToEarlierHolder(ctx context.Context, payer authz.Owner,
 	spiller *spill.Spiller, g *gatheredPin) (spilled bool, err error) {
 	if here, err := ga.node.Has(ctx, g.pin); here || err != nil {
 		return false, err

@@ -11,6 +11,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -21,10 +22,10 @@ import (
 
 // publish commits a version of a name.
 func (r *running) publish(version ipld.Node, previous clusterapi.Cid) error {
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), 20*time.Second)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(r.t.Context()), 20*time.Second)
 	defer cancel()
 	c := clusterapi.NewCid(version.Cid())
-	_, err := r.CommitUses(ctx, consensus.CommitOptions{}, consensus.ForName+"site",
+	_, err := r.CommitUses(ctx, consensus.CommitOptions{}, authz.ForName+"site",
 		[]NewContent{{c, previous}},
 		func(context.Context) ([]records.Use, []pinset.Op, error) {
 			return []records.Use{{Cid: c, Previous: previous}}, nil, nil
@@ -50,8 +51,8 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 			return r.o.Node.Unpin(t.Context(), c.Cid)
 		},
 		"the pinset loses it": func(r *running, c clusterapi.Cid) error {
-			_, err := r.CommitUses(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
-				consensus.ForName+"site", nil,
+			_, err := r.CommitUses(authz.AsOperator(t.Context()), consensus.CommitOptions{},
+				authz.ForName+"site", nil,
 				func(context.Context) ([]records.Use, []pinset.Op, error) {
 					return []records.Use{{Cid: c, Release: true}}, nil, nil
 				})
@@ -100,7 +101,7 @@ func TestSpillTargetMeasuresExactlyOnlyForAQuota(t *testing.T) {
 		"a version with quota": {clusterapi.NewCid(first.Cid()), 1 << 20, false},
 		"other content":        {clusterapi.CidUndef, 0, false},
 	} {
-		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", MaxBytes: row.quota})
+		ctx := authz.WithOwner(t.Context(), authz.Owner{Name: "ann", MaxBytes: row.quota})
 		space := r.NewSpillSpace()
 		size, err := space.Hold(ctx,
 			clusterapi.PinWithOpts(clusterapi.NewCid(second.Cid()),
@@ -126,7 +127,7 @@ func TestSpillTargetGivesUpEarly(t *testing.T) {
 		"the source can fetch too": {0, time.Millisecond, ipfs.ErrNoProgress},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: "ann", MaxBytes: row.quota})
+		ctx = authz.WithOwner(ctx, authz.Owner{Name: "ann", MaxBytes: row.quota})
 		space := r.NewSpillSpace()
 		_, err := space.Hold(ctx, clusterapi.PinCid(clusterapi.NewCid(root.Cid())), row.idleTimeout)
 		if !errors.Is(err, row.want) {

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -44,13 +45,13 @@ func TestWriteReachesTheStoreAndTheCommit(t *testing.T) {
 			return errOf(r.PinUploaded(ctx, w, c, clusterapi.PinOptions{}, nil))
 		},
 		"a use": func(ctx context.Context, w Write, c clusterapi.Cid) error {
-			return errOf(r.commitUses(ctx, w, consensus.ForName+"site", []NewContent{{Cid: c}}, useOf(c)))
+			return errOf(r.commitUses(ctx, w, authz.ForName+"site", []NewContent{{Cid: c}}, useOf(c)))
 		},
 		"an adoption": func(ctx context.Context, w Write, c clusterapi.Cid) error {
 			return errOf(r.Adopt(ctx, w, []clusterapi.Pin{clusterapi.PinCid(c)}, false))
 		},
 	} {
-		ctx, w := r.BeginWrite(consensus.AsOperator(t.Context()),
+		ctx, w := r.BeginWrite(authz.AsOperator(t.Context()),
 			WriteOptions{Protect: true, Announce: true})
 		leaf := merkledag.NewRawNode([]byte(name))
 		c := clusterapi.NewCid(leaf.Cid())
@@ -90,11 +91,11 @@ func TestQuotaCountsTheSizeFromASpillTarget(t *testing.T) {
 			return err
 		},
 		"a use": func(ctx context.Context, w Write, c clusterapi.Cid) error {
-			_, err := r.commitUses(ctx, w, consensus.ForName+"site", nil, useOf(c))
+			_, err := r.commitUses(ctx, w, authz.ForName+"site", nil, useOf(c))
 			return err
 		},
 	} {
-		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, MaxBytes: 1000})
+		ctx := authz.WithOwner(t.Context(), authz.Owner{Name: name, MaxBytes: 1000})
 		root, _ := r.addTree(name)
 		c := clusterapi.NewCid(root.Cid())
 		for _, row := range []struct {

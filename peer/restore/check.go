@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins"
@@ -110,7 +110,7 @@ func (j *job) collectRules(ctx context.Context) error {
 	from := Source{Only: j.Only, Force: j.Force, Taken: j.Summary.Taken,
 		Values: j.savedValues, Unseal: j.unseal, Report: j.report}
 	for _, k := range providers {
-		r, err := k.RestoreRules(consensus.AsOperator(ctx), from)
+		r, err := k.RestoreRules(authz.AsOperator(ctx), from)
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -185,7 +186,7 @@ func (j *job) finish(ctx context.Context) error {
 	failures := []error{j.Pins.Repair(ctx, repairs)}
 	for _, r := range j.rules {
 		if r.Finish != nil {
-			failures = append(failures, r.Finish(consensus.AsOperator(ctx)))
+			failures = append(failures, r.Finish(authz.AsOperator(ctx)))
 		}
 	}
 	return errors.Join(failures...)

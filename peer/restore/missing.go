@@ -11,7 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/human"
@@ -71,7 +71,7 @@ func (m *missingPins) missingOwners(ctx context.Context,
 	}
 	owners := make(map[string]bool)
 	for _, c := range claimsOf(saved) {
-		if consensus.IsResource(c.Owner) || !m.isUnexpired(c) || current.PinOf(c.Owner).Defined() {
+		if authz.IsResource(c.Owner) || !m.isUnexpired(c) || current.PinOf(c.Owner).Defined() {
 			continue
 		}
 		if _, known := m.exists[c.Owner]; !known {

@@ -10,7 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -111,7 +111,7 @@ func (j *job) findPin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pin, direct := withClaimsOf(saved, func(owner string) bool { return !consensus.IsResource(owner) })
+	pin, direct := withClaimsOf(saved, func(owner string) bool { return !authz.IsResource(owner) })
 	switch {
 	case !direct:
 		return refuse(http.StatusConflict, "the backup has %s only as the content of %q; restore that "+

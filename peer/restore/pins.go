@@ -10,7 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -56,7 +56,7 @@ func (j *job) keepsClaimsOf(owner string) bool {
 	case !j.Force && !j.Summary.Stock:
 		return true
 	case j.keepsResources():
-		return consensus.IsResource(owner)
+		return authz.IsResource(owner)
 	}
 	return j.heldOwners[owner] || j.part != nil && !j.inPart(owner)
 }
@@ -162,7 +162,7 @@ func (j *job) revertsClaim(current, saved backup.Pin) bool {
 		same := func(c backup.Claim) bool {
 			return c.Owner == now.Owner && c.Pin.PinOptions.Equals(now.Pin.PinOptions)
 		}
-		return !consensus.IsResource(now.Owner) && !j.keepsClaimsOf(now.Owner) &&
+		return !authz.IsResource(now.Owner) && !j.keepsClaimsOf(now.Owner) &&
 			!slices.ContainsFunc(claimsOf(saved), same)
 	})
 }
@@ -181,7 +181,7 @@ func (m *pinMerge) notInBackup(p backup.Pin) error {
 	}
 	// The plan lists a removed pin only if an account loses its claim. Resources such as buckets have
 	// entries of their own in the plan.
-	ofAccount := func(c backup.Claim) bool { return !consensus.IsResource(c.Owner) }
+	ofAccount := func(c backup.Claim) bool { return !authz.IsResource(c.Owner) }
 	if slices.ContainsFunc(lost, ofAccount) {
 		m.batch.addToPlan(removes, p)
 	}

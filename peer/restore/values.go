@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
@@ -156,7 +157,7 @@ func (j *job) commitValues(ctx context.Context, batch []item) error {
 	done, err := j.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		d = decision{skipKeys: make(map[string]bool)}
 		for _, it := range batch {
-			if err := j.decide(consensus.AsOperator(ctx), it, &d); err != nil {
+			if err := j.decide(authz.AsOperator(ctx), it, &d); err != nil {
 				return nil, fmt.Errorf("restore a value of the kind %s: %w", spaceOf(it.key), err)
 			}
 		}

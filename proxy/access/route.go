@@ -1,6 +1,8 @@
 package access
 
-import "github.com/underlay/underlay/proxy/fault"
+import (
+	"github.com/underlay/underlay/proxy/fault"
+)
 
 // Route is a route of the private APIs. It has a row, a handler, or both.
 type Route struct {
@@ -20,12 +22,12 @@ type Row struct {
 	Does  string // side effects on the network or machine, for that matrix; empty: none
 
 	// Shared rows return or change the data of all accounts, so tenants cannot use them. Other rows
-	// return no account data, return only content that the caller names, or check consensus.Owner.May.
+	// return no account data, return only content that the caller names, or check authz.Owner.May.
 	Shared bool
 	// Audited requests get an entry of their own in the audit log when they commit. Changes of pins
 	// are logged in any case.
 	Audited bool
-	// Frequent marks audited requests that come in large numbers, see consensus.Action.
+	// Frequent marks audited requests that come in large numbers, see authz.Action.
 	Frequent bool
 	// Local requests need none of the cluster's state, so a peer serves them before it has joined.
 	Local bool

@@ -24,7 +24,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
@@ -334,7 +334,7 @@ func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	}
 	s := httptest.NewUnstartedServer(New(o))
 	s.Config.BaseContext = func(net.Listener) context.Context { // as behind the guard
-		return consensus.AsOperator(context.Background())
+		return authz.AsOperator(context.Background())
 	}
 	s.Start()
 	t.Cleanup(s.Close)

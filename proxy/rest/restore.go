@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/proxy/fault"
@@ -90,6 +90,6 @@ func (h *handlers) restoreBody(r *http.Request, how peer.RestoreRequest) (any, e
 		return nil, badRequest("the file is empty")
 	}
 	how.Open, how.Summary, how.Accounts = file.Reader, summary, h.Accounts
-	consensus.Describe(r.Context(), "restore from a file")
+	authz.Describe(r.Context(), "restore from a file")
 	return h.Backups.Restore(r.Context(), how)
 }

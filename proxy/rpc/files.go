@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -117,7 +117,7 @@ func routeFiles(files Files, next *member.Router) http.Handler {
 			return
 		}
 		prefix := ""
-		if consensus.OwnerOf(r.Context()).FilesAccount() != "" {
+		if authz.OwnerOf(r.Context()).FilesAccount() != "" {
 			r.Header.Del(member.Header) // see tenantPath
 			named = ""
 			prefix = tenantPath

@@ -10,7 +10,7 @@ import (
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -40,7 +40,7 @@ func (a *filesAPI) runOnView(r *http.Request, req *cmds.Request, res cmds.Respon
 	endTurn := func() {}
 	if lists {
 		var err error
-		endTurn, err = a.listings.take(ctx, listing{consensus.OwnerOf(ctx).FilesAccount(),
+		endTurn, err = a.listings.take(ctx, listing{authz.OwnerOf(ctx).FilesAccount(),
 			strings.Join(req.Arguments, ""), req.Options["long"] == true})
 		if err != nil {
 			return err

@@ -58,7 +58,7 @@ func requirements() []requirement {
 	return []requirement{
 		{"scopes", checkScopes, "a route that changes something needs more than access.Read"},
 		{"accounts", checkAccounts, "before a change, check the record's account with " +
-			"consensus.OwnerOf(ctx).May(consensus.Change, consensus.KindClaim, account)"},
+			"authz.OwnerOf(ctx).May(authz.Change, authz.KindClaim, account)"},
 		{"tenants", checkTenants, "list only the records that the owner of ctx may see, and check the " +
 			"account of an existing record before replacing it"},
 		{"garbage collection", checkCollection, "release the use of the content in the commit that " +

@@ -17,7 +17,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -117,7 +117,7 @@ func storeObjects(t *testing.T, c *Cluster) (public, private, link string) {
 	c.must(nil, err)
 	for line := range bytes.Lines(listed) {
 		var pin clusterapi.Pin
-		if json.Unmarshal(line, &pin) == nil && strings.HasPrefix(pin.Name, consensus.PrivatePin) {
+		if json.Unmarshal(line, &pin) == nil && strings.HasPrefix(pin.Name, authz.PrivatePin) {
 			return public, pin.Cid.String(), link
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -81,10 +82,10 @@ func preload(b *testing.B, c *cluster, bucket string, objects int) {
 		o.Secret = must(hex.DecodeString(string(must(os.ReadFile(filepath.Join(c.Dir, "secret")))(b))))(b)
 		o.Heartbeat = 5 * time.Second
 	})
-	ctx := consensus.AsOperator(b.Context())
+	ctx := authz.AsOperator(b.Context())
 	named := records.NewTable[buckets.Settings](p.Replicated(), space.Bucket+"/named/")
 	settings := must(named.Get(ctx, bucket))(b).Value
-	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: settings.Account})
+	ctx = authz.WithOwner(ctx, authz.Owner{Name: settings.Account})
 	var loading errgroup.Group
 	loading.SetLimit(4)
 	for from := 0; from < objects; from += preloadBatch {
@@ -119,7 +120,7 @@ func preloadSome(ctx context.Context, p *peer.Peer, bucketID string, from, to in
 			return err
 		}
 	}
-	_, err := p.Pinset().CommitUses(ctx, consensus.CommitOptions{}, consensus.ForBucket+bucketID, nil,
+	_, err := p.Pinset().CommitUses(ctx, consensus.CommitOptions{}, authz.ForBucket+bucketID, nil,
 		func(context.Context) ([]records.Use, []pinset.Op, error) { return uses, ops, nil })
 	return err
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/internal/loops"
@@ -197,7 +198,7 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 		switch {
 		case r.URL.Query().Get("only") == "costs":
 			costs.ServeHTTP(w, r)
-		case consensus.OwnerOf(r.Context()).Tenant:
+		case authz.OwnerOf(r.Context()).Tenant:
 			forTenants.ServeHTTP(w, r)
 		default:
 			whole.ServeHTTP(w, r)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 func TestMirrorsAreShownToAllButTenants(t *testing.T) {
@@ -17,9 +17,9 @@ func TestMirrorsAreShownToAllButTenants(t *testing.T) {
 	m.WatchMirrors(func() ([]api.Mirror, error) {
 		return []api.Mirror{art, {Name: "new", State: api.MirrorRefreshing, Problem: "gone"}}, nil
 	})
-	for _, owner := range []consensus.Owner{{}, {Name: "anna", Confined: true, Tenant: true}} {
+	for _, owner := range []authz.Owner{{}, {Name: "anna", Confined: true, Tenant: true}} {
 		w := httptest.NewRecorder()
-		ctx := consensus.WithOwner(t.Context(), owner)
+		ctx := authz.WithOwner(t.Context(), owner)
 		scrape.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", "/metrics", nil))
 		for _, series := range []string{
 			`held_bytes{mirror="art"} 1`, `missing_bytes{mirror="art"} 2`,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -79,7 +80,7 @@ func (l *Lists) servePublish(r *http.Request) (any, error) {
 }
 
 func (l *Lists) report(ctx context.Context, v *api.Vitals) {
-	all, _ := l.List(consensus.WithStale(consensus.AsOperator(ctx))) // see overview.Section
+	all, _ := l.List(consensus.WithStale(authz.AsOperator(ctx))) // see overview.Section
 	for _, one := range all {
 		if one.Problem != "" {
 			v.FailingLists = append(v.FailingLists, one.Label)

@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/feature/s3"
@@ -47,7 +47,7 @@ func newRig(t *testing.T) rig {
 	rules := policy.Open(policy.Options{})
 	l, err := Open(p, Options{names, objects.Buckets(), func() *policy.Policy { return rules }})
 	testkit.Must(t, err)
-	r := rig{newUpdater(l), t, consensus.AsOperator(t.Context()), guard, make(map[string]string)}
+	r := rig{newUpdater(l), t, authz.AsOperator(t.Context()), guard, make(map[string]string)}
 	r.must(p.FinishUpgrade(r.ctx))
 	r.access("POST", "tokens", `{"name":"admin","scopes":["admin"]}`)
 	return r
@@ -61,7 +61,7 @@ func (r rig) must(_ any, err error) {
 // access sends the operator's request to the API for accounts.
 func (r rig) access(method, path, body string) {
 	r.t.Helper()
-	request := httptest.NewRequestWithContext(consensus.AsOperator(r.ctx), method, "/access/"+path,
+	request := httptest.NewRequestWithContext(authz.AsOperator(r.ctx), method, "/access/"+path,
 		strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
 	response := httptest.NewRecorder()
@@ -80,7 +80,7 @@ func (r rig) account(name string) rig {
 func (r rig) as(account string) rig {
 	owner, err := accounts.OwnerNamed(r.ctx, r.state, account)
 	testkit.Must(r.t, err)
-	r.ctx = consensus.WithOwner(r.ctx, owner)
+	r.ctx = authz.WithOwner(r.ctx, owner)
 	return r
 }
 
@@ -126,7 +126,7 @@ func (r rig) refuses(label string, q api.ListRequest, status int, text string) {
 func (r rig) tick() (more bool) {
 	later := r.now().Add(maxPause)
 	r.now = func() time.Time { return later }
-	more, err := r.updateAll(consensus.AsOperator(r.ctx))
+	more, err := r.updateAll(authz.AsOperator(r.ctx))
 	testkit.Must(r.t, err)
 	return more
 }

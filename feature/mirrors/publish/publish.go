@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/accounts"
@@ -63,7 +63,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	store := func(ctx context.Context, before, after api.Name) ([]pinset.Op, error) {
 		_, err := l.admit(ctx, before, asked)
 		next.Owner, next.At = after.Account, after.Current().Latest().At
-		consensus.Describe(ctx, "publish pins as %s with %s", after.Label, next.Selection.flags())
+		authz.Describe(ctx, "publish pins as %s with %s", after.Label, next.Selection.flags())
 		return []pinset.Op{l.table.Put(after.IPNS, next)}, err
 	}
 	n, err = l.o.Sites.ChangeWith(ctx, address, change, sites.ChangeOptions{ExtraOps: store})
@@ -105,7 +105,7 @@ func (l *Lists) inherit(ctx context.Context, n api.Name,
 		if q.Name == "" && q.Label == "" {
 			q.Name, q.Label = old.Name, old.Label
 		}
-		if consensus.OwnerOf(ctx).May(consensus.See, consensus.KindClaim, old.Account) {
+		if authz.OwnerOf(ctx).May(authz.See, authz.KindClaim, old.Account) {
 			q.Account = cmp.Or(old.Account, api.OperatorID)
 		}
 	}
@@ -117,19 +117,19 @@ func (l *Lists) newList(ctx context.Context, n api.Name, q api.ListSelection) (r
 	if q, err = l.inherit(ctx, n, q); err != nil {
 		return r, err
 	}
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	r.Selection = selection{Name: q.Name, Label: q.Label, Account: who.Name}
 	switch q.Account {
 	case "", who.Name:
 	case api.OperatorID:
 		r.Selection.Account = ""
 	default:
-		var other consensus.Owner
+		var other authz.Owner
 		other, err = accounts.OwnerNamed(ctx, l.state, q.Account)
 		r.Selection.Account = other.Name
 	}
 	// This refusal comes first, so that it does not reveal which accounts exist.
-	if !who.May(consensus.See, consensus.KindClaim, r.Selection.Account) {
+	if !who.May(authz.See, authz.KindClaim, r.Selection.Account) {
 		return r, fault.Errorf(http.StatusForbidden, "only an administrator can publish the pins of "+
 			"another account; leave out --account")
 	}
@@ -142,11 +142,11 @@ func (l *Lists) newList(ctx context.Context, n api.Name, q api.ListSelection) (r
 // admit checks that the caller may publish a selection under a name. It returns the list that the
 // name shows, or the zero list.
 func (l *Lists) admit(ctx context.Context, n api.Name, q request) (list, error) {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	if len(n.Versions) == 0 {
 		return list{}, l.checkCount(ctx, who.Name)
 	}
-	if !who.May(consensus.Change, consensus.KindKey, n.Account) { // a list would outlast a share
+	if !who.May(authz.Change, authz.KindKey, n.Account) { // a list would outlast a share
 		return list{}, fault.Errorf(http.StatusForbidden, "only the owner of %s can publish pins "+
 			"under it; choose another name", n.Label)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -131,8 +131,8 @@ func TestChangeOfHandsHaltsAList(t *testing.T) {
 		owner.pin(name)
 		owner.publish(name)
 	}
-	r.must(r.peer.HandOver(r.ctx, consensus.OwnerOf(owners["ann"].ctx).Name,
-		consensus.OwnerOf(owners["bob"].ctx)))
+	r.must(r.peer.HandOver(r.ctx, authz.OwnerOf(owners["ann"].ctx).Name,
+		authz.OwnerOf(owners["bob"].ctx)))
 	r.change("carl", api.NameRequest{Account: "bob"})
 	r.access("DELETE", "users/dora", "")
 	r.access("POST", "users", user)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -51,7 +52,7 @@ func (l list) isShownBy(n api.Name) bool {
 
 // toAPI describes a list to the owner of ctx.
 func (l list) toAPI(ctx context.Context, n api.Name) api.PublishedList {
-	if !consensus.OwnerOf(ctx).May(consensus.See, consensus.KindPin, consensus.Anybody) {
+	if !authz.OwnerOf(ctx).May(authz.See, authz.KindPin, authz.Anybody) {
 		l.LeftOut = 0
 	}
 	return api.PublishedList{Label: n.Label, IPNS: n.IPNS, Cid: l.Cid, Pins: l.Pins, Bytes: l.Bytes,
@@ -97,7 +98,7 @@ func (l *Lists) checkOwners(ctx context.Context, r list, n api.Name) error {
 // List returns the lists of the owner of ctx, or all for an administrator, sorted by label. It
 // leaves out those whose names are down.
 func (l *Lists) List(ctx context.Context) (shown []api.PublishedList, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	err = l.state.InReadSnapshot(ctx, func(ctx context.Context) error {
@@ -113,7 +114,7 @@ func (l *Lists) list(ctx context.Context) ([]api.PublishedList, error) {
 		if problem != nil {
 			r.Problem = problem.Error()
 		}
-		if consensus.OwnerOf(ctx).May(consensus.See, consensus.KindClaim, n.Account) {
+		if authz.OwnerOf(ctx).May(authz.See, authz.KindClaim, n.Account) {
 			shown = append(shown, r.toAPI(ctx, n))
 		}
 	}
@@ -153,7 +154,7 @@ func (l *Lists) BeforeHandOver(ctx context.Context, from, to string) error {
 	if err := l.state.Barrier(ctx); err != nil { // no conflict would reveal a missing list
 		return err
 	}
-	_, err := l.state.Transact(consensus.AsSideEffect(ctx), halt, consensus.CommitOptions{})
+	_, err := l.state.Transact(authz.AsSideEffect(ctx), halt, consensus.CommitOptions{})
 	return err
 }
 

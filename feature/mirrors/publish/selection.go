@@ -11,7 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/feature/moves"
@@ -69,11 +69,11 @@ func (l *Lists) selectEntries(ctx context.Context, of selection,
 	defer s.objects.Close()
 	defer s.found.Close()
 	defer s.hidden.Close()
-	err := l.state.InReadSnapshot(consensus.AsOperator(ctx), func(ctx context.Context) error {
+	err := l.state.InReadSnapshot(authz.AsOperator(ctx), func(ctx context.Context) error {
 		if err := cmp.Or(s.readNames(ctx), s.readBuckets(ctx)); err != nil {
 			return err
 		}
-		delete(s.sites, consensus.ForName+ownName)
+		delete(s.sites, authz.ForName+ownName)
 		return pins.EachEntry(ctx, l.state, s.visit)
 	})
 	public := &pages.Set{Dir: dir}
@@ -113,7 +113,7 @@ func (s *scan) readNames(ctx context.Context) error {
 			continue
 		}
 		r.Value.IPNS = r.ID
-		s.sites[consensus.ForName+r.ID] = r.Value
+		s.sites[authz.ForName+r.ID] = r.Value
 	}
 	return err
 }
@@ -121,7 +121,7 @@ func (s *scan) readNames(ctx context.Context) error {
 func (s *scan) readBuckets(ctx context.Context) error {
 	all, err := s.o.Buckets.List(ctx)
 	for _, b := range all {
-		s.onIPFS[consensus.ForBucket+b.ID] = !b.IsPrivate()
+		s.onIPFS[authz.ForBucket+b.ID] = !b.IsPrivate()
 		if b.IsPrivate() || b.Account != s.account || s.selector.IsOneName() {
 			continue
 		}
@@ -184,7 +184,7 @@ func (s *scan) visit(e pinset.Entry) error {
 func (s *scan) belongsToOthers(e pinset.Entry) bool {
 	return slices.ContainsFunc(e.Claims, func(claim pinset.Claim) bool {
 		claim.Pin = e.Pin
-		return consensus.AccountOf(claim) != s.account && !consensus.IsPrivate(claim) &&
+		return authz.AccountOf(claim) != s.account && !authz.IsPrivate(claim) &&
 			s.matchesPinOrName(e.Cid.Cid, claim)
 	})
 }
@@ -204,12 +204,12 @@ func entryOf(e pinset.Entry, claim pinset.Claim) pages.Entry {
 
 // isPrivate reports whether a claim is on encrypted content, or on content that awaits encryption.
 func (s *scan) isPrivate(claim pinset.Claim) bool {
-	account := consensus.AccountOf(claim)
-	if strings.HasPrefix(claim.Owner, consensus.ForBucket) {
-		return consensus.IsPrivate(claim) || !s.onIPFS[claim.Owner] && account == s.account
+	account := authz.AccountOf(claim)
+	if strings.HasPrefix(claim.Owner, authz.ForBucket) {
+		return authz.IsPrivate(claim) || !s.onIPFS[claim.Owner] && account == s.account
 	}
 	// Anybody can give a pin such a name, which must not remove content from the lists of others.
-	return consensus.IsPrivate(claim) && (account == s.account || account == "")
+	return authz.IsPrivate(claim) && (account == s.account || account == "")
 }
 
 // isWithheld reports whether content belongs to a name of the account that is down, and no other
@@ -218,7 +218,7 @@ func (s *scan) isPrivate(claim pinset.Claim) bool {
 func (s *scan) isWithheld(e pinset.Entry) (withheld bool) {
 	for _, claim := range e.Claims {
 		n, isName := s.sites[claim.Owner]
-		if !isName || consensus.AccountOf(claim) != s.account {
+		if !isName || authz.AccountOf(claim) != s.account {
 			continue
 		}
 		if s.shows(n, e.Cid.Cid) {
@@ -240,9 +240,9 @@ func (s *scan) isDown(n keys.Site) bool {
 
 func (s *scan) isSelected(c cid.Cid, claim pinset.Claim) (bool, error) {
 	switch {
-	case consensus.AccountOf(claim) != s.account:
+	case authz.AccountOf(claim) != s.account:
 		return false, nil
-	case strings.HasPrefix(claim.Owner, consensus.ForBucket):
+	case strings.HasPrefix(claim.Owner, authz.ForBucket):
 		return s.objects.Has(c)
 	}
 	return s.matchesPinOrName(c, claim), nil
@@ -251,7 +251,7 @@ func (s *scan) isSelected(c cid.Cid, claim pinset.Claim) (bool, error) {
 // matchesPinOrName reports whether the selectors match the claim of a lasting pin, a pinning
 // request or the current version of a name, whatever its account.
 func (s *scan) matchesPinOrName(c cid.Cid, claim pinset.Claim) bool {
-	if !consensus.IsResource(claim.Owner) || strings.HasPrefix(claim.Owner, consensus.ForRequest) {
+	if !authz.IsResource(claim.Owner) || strings.HasPrefix(claim.Owner, authz.ForRequest) {
 		lasts := !claim.Pin.ExpiredAt(s.now.Add(minLifetime))
 		return lasts && s.selector.HasPin(claim.Pin.PinOptions)
 	}

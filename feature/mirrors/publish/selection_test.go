@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -46,13 +47,13 @@ func TestOnlyPublicContentIsListed(t *testing.T) {
 	r := newRig(t)
 	ann, plain := r.account("ann"), clusterapi.PinOptions{}
 	ann.pin("of ann")
-	ann.pinWith(r.content("pin"), clusterapi.PinOptions{Name: consensus.PrivatePin + "nobody"})
+	ann.pinWith(r.content("pin"), clusterapi.PinOptions{Name: authz.PrivatePin + "nobody"})
 	r.pin("pin")
 	r.pin("denied")
-	r.pin(consensus.PrivatePin + "s3://restored")
+	r.pin(authz.PrivatePin + "s3://restored")
 	r.pinWith(r.content("upload"), clusterapi.PinOptions{ExpireAt: time.Now().Add(time.Hour)})
-	r.claim(consensus.ClaimPrefix("mirrors")+"other", "piece")
-	r.claim(consensus.ForRequest+"1", "request")
+	r.claim(authz.ClaimPrefix("mirrors")+"other", "piece")
+	r.claim(authz.ForRequest+"1", "request")
 
 	r.change("site", api.NameRequest{Cid: r.content("earlier site")})
 	r.change("site", api.NameRequest{Cid: r.content("site")})
@@ -135,8 +136,8 @@ func TestListCountsThePinsOfOtherAccounts(t *testing.T) {
 	ann.pin("shared")
 	r.pin("shared")
 	r.pin("scan")
-	r.pin(consensus.PrivatePin + "s3://restored")
-	r.claim(consensus.ClaimPrefix("mirrors")+"other", "piece")
+	r.pin(authz.PrivatePin + "s3://restored")
+	r.claim(authz.ClaimPrefix("mirrors")+"other", "piece")
 	ann.publish("all")
 	expectLeftOut(ann, 1)
 
@@ -157,9 +158,9 @@ func TestListCountsThePinsOfOtherAccounts(t *testing.T) {
 		t.Error("the count has caused a new version")
 	}
 
-	owner := consensus.OwnerOf(ann.ctx)
+	owner := authz.OwnerOf(ann.ctx)
 	owner.Tenant = true
-	ann.ctx = consensus.WithOwner(ann.ctx, owner)
+	ann.ctx = authz.WithOwner(ann.ctx, owner)
 	narrow := api.ListRequest{Force: true, ListSelection: api.ListSelection{Name: "s"}}
 	if l, err := ann.Publish(ann.ctx, "all", narrow); err != nil || l.LeftOut != 0 {
 		t.Errorf("a tenant gets %+v, %v", l, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -95,7 +96,7 @@ func (u *updater) task() leadertask.Task {
 }
 
 func (u *updater) updateAll(ctx context.Context) (more bool, err error) {
-	ctx = consensus.WithActor(ctx, consensus.ByCluster)
+	ctx = authz.WithActor(ctx, authz.ByCluster)
 	// List reports the unreadable records.
 	all, err := u.table.Readable(consensus.WithStale(ctx), func(records.UnreadableRecord) {})
 	maps.DeleteFunc(u.progress, func(id string, _ *progress) bool {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // auditObject returns the context for one change of an object. The audit log records that change as
 // the verb, followed by the object's address.
 func (b *Bucket) auditObject(ctx context.Context, verb, key string) context.Context {
-	ctx = consensus.AsFrequent(ctx)
-	consensus.Describe(ctx, "%s %s", verb, b.Address(key))
+	ctx = authz.AsFrequent(ctx)
+	authz.Describe(ctx, "%s %s", verb, b.Address(key))
 	return ctx
 }
 
@@ -37,5 +37,5 @@ func (b *Bucket) describeDeletions(ctx context.Context, done []*Deletion) {
 	if len(done) > 1 {
 		what += fmt.Sprintf(" and %d more", len(done)-1)
 	}
-	consensus.Describe(ctx, "delete %s", what)
+	authz.Describe(ctx, "delete %s", what)
 }

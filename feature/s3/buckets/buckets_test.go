@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -46,7 +46,7 @@ func (m model) list(q Query) (objects, folders []string) {
 
 func listAll(t *testing.T, b *Bucket, q Query) (objects, folders []string) {
 	for {
-		p, err := b.List(consensus.AsOperator(t.Context()), q)
+		p, err := b.List(authz.AsOperator(t.Context()), q)
 		testkit.Must(t, err)
 		for _, o := range p.Objects {
 			objects = append(objects, line(o))
@@ -74,7 +74,7 @@ func TestAgainstModel(t *testing.T) {
 	for step := range 400 {
 		if step%80 == 79 {
 			state := []string{Enabled, Suspended}[step/80%2]
-			testkit.Must(t, b.Change(consensus.AsOperator(t.Context()),
+			testkit.Must(t, b.Change(authz.AsOperator(t.Context()),
 				func(s *Settings) error { s.Versioning = state; return nil }))
 		}
 		key, choice := keys[random.IntN(len(keys))], random.IntN(4)
@@ -83,10 +83,10 @@ func TestAgainstModel(t *testing.T) {
 			m.push(put(t, b, Object{Key: key}, fmt.Sprint(random.IntN(20))))
 		case choice == 2 && len(m[key]) > 0:
 			d.Version = m[key][random.IntN(len(m[key]))].Version()
-			testkit.Must(t, b.Delete(consensus.AsOperator(t.Context()), d))
+			testkit.Must(t, b.Delete(authz.AsOperator(t.Context()), d))
 			m.drop(key, d.Version)
 		default:
-			if testkit.Must(t, b.Delete(consensus.AsOperator(t.Context()), d)); b.Versioning == "" {
+			if testkit.Must(t, b.Delete(authz.AsOperator(t.Context()), d)); b.Versioning == "" {
 				m.drop(key, Null)
 			} else {
 				m.push(d.Result)
@@ -101,12 +101,12 @@ func TestAgainstModel(t *testing.T) {
 	for key, versions := range m {
 		var all []*Deletion
 		for _, o := range versions {
-			if got, err := b.Get(consensus.AsOperator(t.Context()), key, o.Version()); line(got) != line(o) {
+			if got, err := b.Get(authz.AsOperator(t.Context()), key, o.Version()); line(got) != line(o) {
 				t.Errorf("got %s, %v, want %s", line(got), err, line(o))
 			}
 			all = append(all, &Deletion{Key: key, Version: o.Version()})
 		}
-		testkit.Must(t, b.Delete(consensus.AsOperator(t.Context()), all...))
+		testkit.Must(t, b.Delete(authz.AsOperator(t.Context()), all...))
 	}
 	isEmpty(t, s)
 }
@@ -127,7 +127,7 @@ func TestExpiry(t *testing.T) {
 	for _, text := range []string{"1", "22", "333", "4444"} {
 		put(t, b, Object{Key: "text", Tags: tags}, text)
 	}
-	_, err := b.Begin(consensus.AsOperator(t.Context()), Object{Key: "log"}, "")
+	_, err := b.Begin(authz.AsOperator(t.Context()), Object{Key: "log"}, "")
 	testkit.Must(t, err)
 	for _, step := range []struct {
 		day  int
@@ -138,9 +138,9 @@ func TestExpiry(t *testing.T) {
 		{10, "[0 1 0 4 3 1 8] 0"},
 	} {
 		s.o.Now = func() time.Time { return noon.AddDate(0, 0, step.day).Add(time.Hour) }
-		testkit.Must(t, b.expire(consensus.AsOperator(t.Context())))
-		page, unlisted := b.List(consensus.AsOperator(t.Context()), Query{Versions: true, Limit: 100})
-		uploads, err := b.Uploads(consensus.AsOperator(t.Context()))
+		testkit.Must(t, b.expire(authz.AsOperator(t.Context())))
+		page, unlisted := b.List(authz.AsOperator(t.Context()), Query{Versions: true, Limit: 100})
+		uploads, err := b.Uploads(authz.AsOperator(t.Context()))
 		testkit.Must(t, errors.Join(unlisted, err))
 		var sizes []int64
 		for _, o := range page.Objects {

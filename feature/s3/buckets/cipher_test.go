@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -112,7 +112,7 @@ func TestStoredLeaf(t *testing.T) {
 // Parts share the key of their upload, so each leaf needs a counter of its own.
 func TestPrivateParts(t *testing.T) {
 	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	b := OpenStore(t).Make(t, "parts", Settings{Kind: Private})
 	for _, sizes := range [][]int{{0}, {5}, {leafBytes + 3, 0}, {leafBytes + 3, leafBytes + 3, 1}} {
 		u, err := b.Begin(ctx, Object{Key: "joined"}, "")

@@ -9,6 +9,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -20,7 +21,7 @@ const batch = 250
 // change collects the record operations and the claim updates of one commit.
 type change struct {
 	*Bucket
-	payer consensus.Owner
+	payer authz.Owner
 	uses  []records.Use
 	ops   []pinset.Op
 	err   error // set if a record has a damaged CID
@@ -60,7 +61,7 @@ func (c *change) claimSuccessor(content Content, key string) {
 // object.
 func (b *Bucket) pinName(content Content, key string) string {
 	if content.IsPrivate() {
-		return consensus.PrivatePin + "s3://" + b.Name
+		return authz.PrivatePin + "s3://" + b.Name
 	}
 	name := "s3://" + b.Name + "/" + key
 	return strings.ToValidUTF8(name[:min(len(name), maxPinName)], "")
@@ -80,8 +81,8 @@ func (b *Bucket) withOptions(o consensus.CommitOptions) *Bucket {
 // callback decide fills in. The callback may be called several times.
 func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
-	return b.s.o.Pins.StoreAndClaim(b.asOwner(ctx), b.options, consensus.ForBucket+b.ID, store,
-		func(ctx context.Context, payer consensus.Owner) ([]records.Use, []pinset.Op, error) {
+	return b.s.o.Pins.StoreAndClaim(b.asOwner(ctx), b.options, authz.ForBucket+b.ID, store,
+		func(ctx context.Context, payer authz.Owner) ([]records.Use, []pinset.Op, error) {
 			c := &change{Bucket: b, payer: payer}
 			if err := decide(ctx, c); err != nil {
 				return nil, nil, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -19,7 +20,7 @@ import (
 // racedWrite stores an object, and calls meanwhile between the first decision and its commit. It
 // returns the number of decisions.
 func racedWrite(t *testing.T, b *Bucket, meanwhile func()) (decisions int, err error) {
-	ctx, o := consensus.AsOperator(t.Context()), Object{Key: "key"}
+	ctx, o := authz.AsOperator(t.Context()), Object{Key: "key"}
 	key, err := b.keyForNew(ctx, o)
 	testkit.Must(t, err)
 	store := b.storeStep(FromReader(strings.NewReader(b.Name)), key, &o.Content, false)
@@ -96,7 +97,7 @@ func writeRaces() []writeRace {
 // A write keeps its promises if the bucket changes between its decision and its commit.
 func TestWritesRaceWithTheirBucket(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	for _, race := range writeRaces() { // the first one needs an empty store
 		t.Run(race.name, func(t *testing.T) {
 			writer := s.Make(t, race.name, Settings{Kind: race.kind})
@@ -127,7 +128,7 @@ func TestWritesOfOtherKeysDoNotConflict(t *testing.T) {
 // An object that comes after a removal has found the bucket empty makes that removal fail.
 func TestRemovalsRaceWithWrites(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	for _, key := range []string{"", "short", strings.Repeat("k", stemBytes+1)} {
 		b := s.Make(t, fmt.Sprint("bucket", len(key)), Settings{})
 		_, leftLinks := b.recordKey(strings.Repeat("k", stemBytes))
@@ -148,7 +149,7 @@ func TestRemovalsRaceWithWrites(t *testing.T) {
 
 func TestTidyingEndsAnInterruptedRemoval(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	put(t, s.Make(t, "removed", Settings{}), Object{Key: "key"}, "text")
 	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(s.buckets.Prefix+"removed")))
 	s.Make(t, "removed", Settings{})
@@ -159,7 +160,7 @@ func TestTidyingEndsAnInterruptedRemoval(t *testing.T) {
 
 func TestTidyingPassesAnUnreadableBucket(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	put(t, s.Make(t, "damaged", Settings{}), Object{Key: "key"}, "text")
 	removed := s.Make(t, "removed", Settings{})
 	put(t, removed, Object{Key: "key"}, "text")
@@ -177,7 +178,7 @@ func TestTidyingPassesAnUnreadableBucket(t *testing.T) {
 // A version of the wrong kind is found before an upgrade counts as finished.
 func TestRepairPrecedesTheFinish(t *testing.T) {
 	t.Parallel()
-	p, ctx := peertest.Start(t, nil), consensus.AsOperator(t.Context())
+	p, ctx := peertest.Start(t, nil), authz.AsOperator(t.Context())
 	s := storeOf(t, p)
 	testkit.Must(t, p.Pinset().Resources.Register(s))
 	b := s.Make(t, "bucket", Settings{})

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
@@ -86,7 +87,7 @@ func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
 		},
 		Pin: func(p backup.Pin) error {
 			for _, c := range p.Claims {
-				if id, ok := strings.CutPrefix(c.Owner, consensus.ForBucket); ok {
+				if id, ok := strings.CutPrefix(c.Owner, authz.ForBucket); ok {
 					name, _, _ := strings.Cut(id, "~")
 					f(id, name)
 				}

@@ -6,12 +6,13 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // claimant returns the owner of the bucket's claims.
-func (b *Bucket) claimant() string { return consensus.ForBucket + b.ID }
+func (b *Bucket) claimant() string { return authz.ForBucket + b.ID }
 
 // Copies returns the bucket's own number of copies, or the zero value if it follows the default.
 func (b *Bucket) Copies(ctx context.Context) (replication.Copies, error) {
@@ -26,7 +27,7 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 			return err
 		}
 	}
-	consensus.Describe(ctx, "set the copies of the bucket %s to %s", b.Name, copies)
+	authz.Describe(ctx, "set the copies of the bucket %s to %s", b.Name, copies)
 	var now *Bucket
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
 		now, err = b.reload(ctx)
@@ -69,7 +70,7 @@ func (b *Bucket) setWebsiteCopies(ctx context.Context, copies replication.Copies
 	}
 	name, err := b.Website(ctx)
 	if err == nil && (b.Site.On || name.Gone != nil) {
-		_, err = b.s.o.Sites.Change(b.asOwner(consensus.AsSideEffect(ctx)), b.Site.IPNS,
+		_, err = b.s.o.Sites.Change(b.asOwner(authz.AsSideEffect(ctx)), b.Site.IPNS,
 			api.NameRequest{Copies: new(api.CopyRange(copies))})
 	}
 	if err != nil && !isNameLost(err) {

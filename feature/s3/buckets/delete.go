@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -28,7 +28,7 @@ func (b *Bucket) Delete(ctx context.Context, all ...*Deletion) error {
 			!slices.ContainsFunc(all[:n], func(d *Deletion) bool { return d.Key == all[n].Key }) {
 			n++
 		}
-		err := b.commit(consensus.AsFrequent(ctx), nil, func(ctx context.Context, c *change) error {
+		err := b.commit(authz.AsFrequent(ctx), nil, func(ctx context.Context, c *change) error {
 			var done []*Deletion
 			for _, d := range all[:n] {
 				before := len(c.ops)

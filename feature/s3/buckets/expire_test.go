@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -19,7 +19,7 @@ func TestExpiryByPrefixes(t *testing.T) {
 	if got := expiringPrefixes(rules); !slices.Equal(got, []string{"b/", "d", long + "/x"}) {
 		t.Errorf("the prefixes are %q", got)
 	}
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	b := s.Make(t, "prefixes", Settings{Rules: rules})
 	kept := []string{"a", "b", "c", long, long + "/w", long + "/y", "z"}
 	for _, key := range append([]string{"b/", "b/old/1", "b/z", "d", "dd", long + "/x1"}, kept...) {

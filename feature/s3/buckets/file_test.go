@@ -20,7 +20,7 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
 	"github.com/ipfs/kubo/core/coreunix"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -33,9 +33,9 @@ func TestTree(t *testing.T) {
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
 		ours := &fileBuilder{to: Target{dag: dag}}
 		for some := range slices.Chunk(slices.Collect(slices.Chunk(data, 2)), blockhash.Lanes) {
-			testkit.Must(t, ours.addLeaves(consensus.AsOperator(t.Context()), some...))
+			testkit.Must(t, ours.addLeaves(authz.AsOperator(t.Context()), some...))
 		}
-		got, err := ours.finish(consensus.AsOperator(t.Context()))
+		got, err := ours.finish(authz.AsOperator(t.Context()))
 		testkit.Must(t, err)
 		theirs, err := (&helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
 			CidBuilder: merkledag.V1CidPrefix(), Dagserv: dagtest.Mock()}).
@@ -48,7 +48,7 @@ func TestTree(t *testing.T) {
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
 		b := &Bucket{s: New(Options{DAG: dag})}
-		r, err := b.Open(consensus.AsOperator(t.Context()), got, from, to-from)
+		r, err := b.Open(authz.AsOperator(t.Context()), got, from, to-from)
 		testkit.Must(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
 			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
@@ -92,13 +92,13 @@ func TestShardedFolder(t *testing.T) {
 	for _, key := range []string{"empty/", "many", "no//path", "/no"} {
 		put(t, b, Object{Key: key}, "")
 	}
-	got, err := b.Snapshot(consensus.AsOperator(t.Context()), func(AccessRequest) error { return nil })
+	got, err := b.Snapshot(authz.AsOperator(t.Context()), func(AccessRequest) error { return nil })
 	testkit.Must(t, err)
-	adder, err := coreunix.NewAdder(consensus.AsOperator(t.Context()), nil, nil, dagtest.Mock())
+	adder, err := coreunix.NewAdder(authz.AsOperator(t.Context()), nil, nil, dagtest.Mock())
 	testkit.Must(t, err)
 	adder.Pin, adder.RawLeaves, adder.CidBuilder = false, true, merkledag.V1CidPrefix()
 	adder.IncludeEmptyDirs = true
-	want, err := adder.AddAllAndPin(consensus.AsOperator(t.Context()),
+	want, err := adder.AddAllAndPin(authz.AsOperator(t.Context()),
 		files.NewMapDirectory(map[string]files.Node{
 			"empty": files.NewMapDirectory(nil), "first": files.NewBytesFile([]byte("content")),
 			"many": files.NewMapDirectory(many)}))
@@ -110,7 +110,7 @@ func TestShardedFolder(t *testing.T) {
 func TestLostContentIsExplained(t *testing.T) {
 	t.Parallel()
 	b := OpenStore(t).Make(t, "lost", Settings{})
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	lost := Content{Cid: merkledag.NewRawNode([]byte("lost")).Cid().String(), Size: 4}
 	if _, err := b.Open(ctx, lost, 0, 4); !strings.Contains(fmt.Sprint(err), "no peer has sent") {

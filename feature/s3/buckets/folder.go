@@ -13,6 +13,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -153,9 +154,9 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root clusterapi.
 	if changing, err := b.KindProgress(ctx); changing != nil || err != nil {
 		return root, cmp.Or(err, error(ErrChanging))
 	}
-	owner := consensus.OwnerOf(ctx).Name
+	owner := authz.OwnerOf(ctx).Name
 	err = b.s.o.Pins.StoreAndClaim(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, may, ""),
-		func(ctx context.Context, _ consensus.Owner) ([]records.Use, []pinset.Op, error) {
+		func(ctx context.Context, _ authz.Owner) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.PinOf(owner).Defined() {
 				return nil, nil, err

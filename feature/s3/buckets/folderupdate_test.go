@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -43,7 +43,7 @@ type siteModel struct {
 
 func newSiteModel(t *testing.T, with Settings) *siteModel {
 	s := OpenStore(t)
-	m := &siteModel{Bucket: s.Make(t, "model", with), t: t, ctx: consensus.AsOperator(t.Context()),
+	m := &siteModel{Bucket: s.Make(t, "model", with), t: t, ctx: authz.AsOperator(t.Context()),
 		dag: &countingDAG{DAGService: s.o.DAG.(ipld.DAGService)}}
 	m.revise()
 	return m

@@ -8,7 +8,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -16,7 +16,7 @@ import (
 // Every kind of record leads to its claims, also one that moves behind the scan.
 func TestHandOverFindsAllClaimsOfOneBucket(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	b, other := s.Make(t, "given", Settings{Versioning: Enabled}), s.Make(t, "other", Settings{})
 	put(t, other, Object{Key: "shared"}, "0")
 	put(t, other, Object{Key: "own"}, "own")
@@ -41,15 +41,15 @@ func TestHandOverFindsAllClaimsOfOneBucket(t *testing.T) {
 			return f(root)
 		})
 	}
-	testkit.Must(t, s.o.Pins.Accounts.HandOverClaims(ctx, consensus.ForBucket+b.ID,
-		consensus.Owner{Name: "heir"}, roots))
+	testkit.Must(t, s.o.Pins.Accounts.HandOverClaims(ctx, authz.ForBucket+b.ID,
+		authz.Owner{Name: "heir"}, roots))
 	entries, err := s.o.State.Entries(ctx, clusterapi.CidUndef, 999)
 	testkit.Must(t, err)
 	got := make(map[string]int)
 	for _, entry := range entries {
 		for _, claim := range entry.Claims {
-			bucket, _, _ := strings.Cut(strings.TrimPrefix(claim.Owner, consensus.ForBucket), "~")
-			got[bucket+" of "+consensus.AccountOf(claim)]++
+			bucket, _, _ := strings.Cut(strings.TrimPrefix(claim.Owner, authz.ForBucket), "~")
+			got[bucket+" of "+authz.AccountOf(claim)]++
 		}
 	}
 	if want := "map[given of heir:73 other of :2]"; fmt.Sprint(got) != want {

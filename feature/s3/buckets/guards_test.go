@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -25,18 +25,18 @@ func TestGuards(t *testing.T) {
 		b := s.Make(t, "faulty", Settings{Rules: []Rule{{Date: time.Unix(0, 0)}},
 			Documents: map[string]string{Lifecycle: "rules"}})
 		put(t, b, Object{Key: "key"}, "content")
-		testkit.Must(t, b.expire(consensus.AsOperator(t.Context())))
-		_, err := b.Get(consensus.AsOperator(t.Context()), "key", "")
+		testkit.Must(t, b.expire(authz.AsOperator(t.Context())))
+		_, err := b.Get(authz.AsOperator(t.Context()), "key", "")
 		testkit.Must(t, err)
 	})
 	t.Run("an unreadable bucket is not absent", func(t *testing.T) {
-		testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), s.o.State,
+		testkit.Must(t, records.Commit(authz.AsOperator(t.Context()), s.o.State,
 			pinset.SetValueOp(s.buckets.Prefix+"later", []byte(`{"version":2}`))))
-		if _, err := s.Bucket(consensus.AsOperator(t.Context()), "later"); err == nil || errors.Is(err,
+		if _, err := s.Bucket(authz.AsOperator(t.Context()), "later"); err == nil || errors.Is(err,
 			ErrNoBucket) {
 			t.Errorf("got %v, want the fault of the record", err)
 		}
-		names, err := s.Faulty(consensus.AsOperator(t.Context()))
+		names, err := s.Faulty(authz.AsOperator(t.Context()))
 		if testkit.Must(t, err); !slices.Equal(names, []string{"faulty", "later"}) {
 			t.Errorf("got the faulty buckets %q", names)
 		}
@@ -46,7 +46,7 @@ func TestGuards(t *testing.T) {
 // Faulty runs for each scrape. It must follow changes, and decode only the changed records.
 func TestFaultyIsCached(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	s.o.Documents = allFaulty{}
 	b := s.Make(t, "changing", Settings{})
 	s.Make(t, "sound", Settings{})

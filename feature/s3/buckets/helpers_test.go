@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
@@ -23,7 +23,7 @@ func storeOf(t testing.TB, p *peer.Peer) *Store {
 		Logger: slog.New(slog.DiscardHandler)})
 	testkit.Must(t, err)
 	s := New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
-		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
+		DAG: p.Node().DAG, Owner: func(id string) authz.Owner { return authz.Owner{Name: id} },
 		Now: p.Now, CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		Documents: noReaders{}})
 	p.Replicated().Quotas.SetInterimFinder(s.InterimPins)
@@ -37,15 +37,15 @@ func (noReaders) Readers(*Bucket) ([]api.Readers, error) { return nil, nil }
 
 // Make creates a bucket.
 func (s *Store) Make(t testing.TB, name string, with Settings) *Bucket {
-	testkit.Must(t, s.Create(consensus.AsOperator(t.Context()), name, with))
-	b, err := s.Bucket(consensus.AsOperator(t.Context()), name)
+	testkit.Must(t, s.Create(authz.AsOperator(t.Context()), name, with))
+	b, err := s.Bucket(authz.AsOperator(t.Context()), name)
 	testkit.Must(t, err)
 	return b
 }
 
 func put(t testing.TB, b *Bucket, o Object, text string) Object {
 	t.Helper()
-	o, err := b.Put(consensus.AsOperator(t.Context()), o, FromReader(strings.NewReader(text)), nil)
+	o, err := b.Put(authz.AsOperator(t.Context()), o, FromReader(strings.NewReader(text)), nil)
 	testkit.Must(t, err)
 	return o
 }
@@ -55,7 +55,7 @@ func (b *Bucket) Fill(t testing.TB, n int, key func(int) string) {
 	o := put(t, b, Object{Key: "first", Type: "text/plain"}, "content")
 	o.Checksum = Checksum{Algorithm: "CRC32", Value: "/sUwqQ=="}
 	for from := 0; from < n; from += 2000 {
-		testkit.Must(t, b.commit(consensus.AsOperator(t.Context()), nil,
+		testkit.Must(t, b.commit(authz.AsOperator(t.Context()), nil,
 			func(ctx context.Context, c *change) (err error) {
 				for i := from; i < min(n, from+2000) && err == nil; i++ {
 					o.Key = key(i)
@@ -83,7 +83,7 @@ func isEmpty(t *testing.T, s *Store) {
 func (b *Bucket) checkCount(t *testing.T, when string) {
 	t.Helper()
 	var listed, size uint64
-	for o, err := range b.Current(consensus.AsOperator(t.Context())) {
+	for o, err := range b.Current(authz.AsOperator(t.Context())) {
 		testkit.Must(t, err)
 		listed++
 		size += uint64(o.Size)

@@ -9,6 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -116,7 +117,7 @@ func (s *Store) claimsIfCharged(ctx context.Context, id clusterapi.Cid,
 // usesBy adds up the uses in those claims that belong to the account.
 func usesBy(account string, claims []pinset.Claim) (uses int) {
 	for _, claim := range claims {
-		if consensus.AccountOf(claim) == account {
+		if authz.AccountOf(claim) == account {
 			uses += records.Uses(claim.Pin)
 		}
 	}

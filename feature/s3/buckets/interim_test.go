@@ -7,15 +7,16 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // Parts are bounded, and those that no quota has counted free no quota for objects.
 func TestPartsBesideMaxPins(t *testing.T) {
 	t.Parallel()
-	owner := consensus.Owner{Name: "ann"}
-	ctx, s := consensus.WithOwner(t.Context(), owner), OpenStore(t)
-	s.o.Owner = func(string) consensus.Owner { return owner }
+	owner := authz.Owner{Name: "ann"}
+	ctx, s := authz.WithOwner(t.Context(), owner), OpenStore(t)
+	s.o.Owner = func(string) authz.Owner { return owner }
 	s.extraPins = 2
 	testkit.Must(t, s.Create(ctx, "parts", Settings{}))
 	b, err := s.Bucket(ctx, "parts")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -71,7 +72,7 @@ func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 	if kind == "" {
 		return ErrBadKind
 	}
-	consensus.Describe(ctx, "make the bucket %s %s", b.Name, kind)
+	authz.Describe(ctx, "make the bucket %s %s", b.Name, kind)
 	var repeats bool
 	err := b.Change(ctx, func(s *Settings) error {
 		repeats, s.Kind = s.Kind == kind, kind
@@ -87,7 +88,7 @@ func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 }
 
 func (b *Bucket) renewKindNote(ctx context.Context) error {
-	return b.s.commitOne(consensus.AsSideEffect(ctx), b.note(kindNotes))
+	return b.s.commitOne(authz.AsSideEffect(ctx), b.note(kindNotes))
 }
 
 // RepairOldData implements pins.OldDataRepairer. Before release 0.5, a write that raced with a
@@ -179,7 +180,7 @@ func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
 		return err
 	}
 	end := pinset.DelValueOp(kindNotes + b.Name).IfRevision(note)
-	err := b.s.commitOne(consensus.AsSideEffect(ctx), end)
+	err := b.s.commitOne(authz.AsSideEffect(ctx), end)
 	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed the rewrite note, so it stays
 		return nil
 	}
@@ -214,7 +215,7 @@ func (b *Bucket) allowPrivate(ctx context.Context) error {
 	if b.HadPrivate {
 		return nil
 	}
-	return b.Change(consensus.AsSideEffect(ctx), func(s *Settings) error {
+	return b.Change(authz.AsSideEffect(ctx), func(s *Settings) error {
 		s.HadPrivate = true
 		return nil
 	})

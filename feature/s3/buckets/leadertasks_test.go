@@ -5,14 +5,14 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // A note waits for a pause in the writes, and stays until its work has succeeded.
 func TestNotes(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	b := s.Make(t, "noted", Settings{})
 	var result error
 	worked := false

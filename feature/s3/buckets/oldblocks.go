@@ -6,6 +6,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -40,7 +41,7 @@ func (s *Store) BeginGC(ctx context.Context) (done func() error, err error) {
 	}
 	return func() error {
 		for _, op := range ops {
-			err := s.commitOne(consensus.AsSideEffect(ctx), op)
+			err := s.commitOne(authz.AsSideEffect(ctx), op)
 			if err != nil && !errors.Is(err, consensus.ErrConflict) {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -24,14 +25,14 @@ type handOver struct {
 	give   func()
 }
 
-func withQuota(id string) consensus.Owner {
-	return consensus.Owner{Name: id, MaxPins: 10, MaxBytes: 1000}
+func withQuota(id string) authz.Owner {
+	return authz.Owner{Name: id, MaxPins: 10, MaxBytes: 1000}
 }
 
 // newHandOver prepares the hand-over of a bucket, alone or with its whole account.
 func newHandOver(t *testing.T, s *Store, name string, wholeAccount bool) handOver {
-	h := handOver{t: t, ctx: consensus.AsOperator(t.Context())}
-	testkit.Must(t, s.Create(consensus.WithOwner(h.ctx, withQuota("giver "+name)), name, Settings{}))
+	h := handOver{t: t, ctx: authz.AsOperator(t.Context())}
+	testkit.Must(t, s.Create(authz.WithOwner(h.ctx, withQuota("giver "+name)), name, Settings{}))
 	b, err := s.Bucket(h.ctx, name)
 	testkit.Must(t, err)
 	h.object = put(t, b, Object{Key: "old"}, "old "+name)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -16,7 +17,7 @@ import (
 // The removal requires that the bucket has no object, and each write requires the bucket's record.
 // If they race, the later commit fails.
 func (b *Bucket) Remove(ctx context.Context) error {
-	consensus.Describe(ctx, "remove the bucket %s", b.Name)
+	authz.Describe(ctx, "remove the bucket %s", b.Name)
 	for {
 		ops, err := b.requireEmpty(ctx)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -92,7 +93,7 @@ func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentK
 }
 
 // raisedQuota returns the bucket's account with its quota raised enough for one replacement.
-func (b *Bucket) raisedQuota(ctx context.Context, of original) (*consensus.Owner, error) {
+func (b *Bucket) raisedQuota(ctx context.Context, of original) (*authz.Owner, error) {
 	owner := b.s.o.Owner(b.Account)
 	if !owner.Limited() {
 		return &owner, nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -15,9 +16,9 @@ import (
 // sharing it, and a full quota holds nothing up.
 func TestRewriteKeepsContentAndQuota(t *testing.T) {
 	t.Parallel()
-	owner := consensus.Owner{Name: "ann", MaxPins: 2, MaxBytes: 2000}
-	ctx, s := consensus.WithOwner(t.Context(), owner), OpenStore(t)
-	s.o.Owner = func(string) consensus.Owner { return owner }
+	owner := authz.Owner{Name: "ann", MaxPins: 2, MaxBytes: 2000}
+	ctx, s := authz.WithOwner(t.Context(), owner), OpenStore(t)
+	s.o.Owner = func(string) authz.Owner { return owner }
 	testkit.Must(t, s.Create(ctx, "full", Settings{}))
 	b, err := s.Bucket(ctx, "full")
 	testkit.Must(t, err)
@@ -49,7 +50,7 @@ func TestRewriteKeepsContentAndQuota(t *testing.T) {
 // A version that the leader has missed is found after a restore, and before an upgrade ends.
 func TestMissedVersions(t *testing.T) {
 	t.Parallel()
-	ctx, s := consensus.AsOperator(t.Context()), OpenStore(t)
+	ctx, s := authz.AsOperator(t.Context()), OpenStore(t)
 	for name, find := range map[string]func() error{
 		"restored": func() error { return (&restoreRun{s: s}).finish(ctx) },
 		"repaired": func() error { return s.RepairOldData(ctx) },
@@ -68,7 +69,7 @@ func TestMissedVersions(t *testing.T) {
 // A long upload stops storing plaintext when its bucket becomes private.
 func TestLongUploadStops(t *testing.T) {
 	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	early := OpenStore(t).Make(t, "long", Settings{})
 	b := *early
 	testkit.Must(t, b.SetKind(ctx, Private))
@@ -84,7 +85,7 @@ func TestRewriteOfABadCAR(t *testing.T) {
 	t.Parallel()
 	b := OpenStore(t).Make(t, "car", Settings{Kind: Private})
 	put(t, b, Object{Key: "a", Meta: map[string]string{"import": "car"}}, "no CAR file")
-	testkit.Must(t, b.SetKind(consensus.AsOperator(t.Context()), OnIPFS))
+	testkit.Must(t, b.SetKind(authz.AsOperator(t.Context()), OnIPFS))
 	if rewriteAll(t, b); allVersions(t, b)[0].IsPrivate() {
 		t.Error("the object is still private")
 	}
@@ -93,7 +94,7 @@ func TestRewriteOfABadCAR(t *testing.T) {
 // A worker publishes nothing once its bucket is private again, or its version is gone.
 func TestLateWorker(t *testing.T) {
 	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	b := OpenStore(t).Make(t, "late", Settings{Kind: Private})
 	kept, gone := put(t, b, Object{Key: "kept"}, "kept"), put(t, b, Object{Key: "gone"}, "gone")
 	testkit.Must(t, errors.Join(b.SetKind(ctx, OnIPFS), b.Delete(ctx, &Deletion{Key: "gone"})))
@@ -108,7 +109,7 @@ func TestLateWorker(t *testing.T) {
 // A backup from before or during a change names blocks that a collection may have removed since.
 func TestRestoreOfAnotherKind(t *testing.T) {
 	t.Parallel()
-	ctx, s := consensus.AsOperator(t.Context()), OpenStore(t)
+	ctx, s := authz.AsOperator(t.Context()), OpenStore(t)
 	b := s.Make(t, "turning", Settings{})
 	put(t, b, Object{Key: "a"}, "a")
 	saved := func() []pinset.Value {

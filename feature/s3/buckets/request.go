@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // This file looks buckets up for the frequent requests of clients. Bucket records are leased (see
@@ -53,7 +54,7 @@ func (s *Store) ForWrite(ctx context.Context, name string) (*Bucket, error) {
 
 // cached returns a bucket from this peer's applied state. The caller may modify it.
 func (s *Store) cached(ctx context.Context, name string) (*Bucket, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)
 	}
 	lastLeased := s.o.State.LastLeased()

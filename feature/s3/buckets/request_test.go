@@ -4,14 +4,14 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // Requests decode a bucket's record once, until it changes. They share no modifiable settings.
 func TestRequestsShareTheDecodedBucket(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	made := s.Make(t, "shared", Settings{})
 	decoded, decode := 0, s.buckets.Codec.Decode
 	s.buckets.Codec.Decode = func(data []byte) (Settings, error) {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -18,7 +18,7 @@ import (
 
 // Kind implements pins.Resource.
 func (*Store) Kind() pins.Kind {
-	return pins.Kind{Name: "buckets", Singular: "a bucket", ClaimPrefix: consensus.ForBucket,
+	return pins.Kind{Name: "buckets", Singular: "a bucket", ClaimPrefix: authz.ForBucket,
 		Counted: true}
 }
 
@@ -40,7 +40,7 @@ func (s *Store) Roots(ctx context.Context, f func(pins.Root) error) error {
 func (s *Store) RootsOf(ctx context.Context, prefix string, f func(pins.Root),
 	unreadable func(prefix string, err error)) error {
 	all, err := s.buckets.Readable(ctx, func(u records.UnreadableRecord) {
-		if owners := consensus.ForBucket + u.ID + "~"; strings.HasPrefix(owners, prefix) {
+		if owners := authz.ForBucket + u.ID + "~"; strings.HasPrefix(owners, prefix) {
 			unreadable(owners, u.Err)
 		}
 	})
@@ -113,7 +113,7 @@ func (b *Bucket) rootsBetween(ctx context.Context, from, to string, f func(pins.
 // Needs implements pins.Resource. There is no index from content to objects, so a bucket needs all
 // its claims until it is empty.
 func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
-	b := Bucket{Settings: Settings{ID: strings.TrimPrefix(c.Owner, consensus.ForBucket)}}
+	b := Bucket{Settings: Settings{ID: strings.TrimPrefix(c.Owner, authz.ForBucket)}}
 	some, err := s.o.State.ValuesBetween(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix), 1)
 	if err != nil {
 		return fmt.Errorf("look for the objects with %s: %w", c.Pin.Cid, err)
@@ -128,11 +128,11 @@ func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
 
 // HandOver gives the buckets of an account to another. Their claims move along with the account's
 // other claims.
-func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+func (s *Store) HandOver(ctx context.Context, from string, to authz.Owner) (int, error) {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
-	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
+	all, err := s.List(authz.WithOwner(ctx, authz.Owner{Name: from, Confined: true}))
 	for i, b := range all {
 		if err := b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil }); err != nil {
 			return i, err

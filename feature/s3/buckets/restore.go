@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/restore"
@@ -131,7 +131,7 @@ func (r *restoreRun) part(ctx context.Context, data []byte) (*restore.Part, erro
 		Keys: []string{r.s.buckets.Prefix + r.only, siteNotes + r.only, ruleNotes + r.only,
 			kindNotes + r.only},
 		Prefixes:    []string{space.Object + "/" + r.only + "~"},
-		ClaimPrefix: consensus.ForBucket + r.only + "~"}, nil
+		ClaimPrefix: authz.ForBucket + r.only + "~"}, nil
 }
 
 // findKindChange checks one saved value of a backup. If the value shows that its bucket has changed

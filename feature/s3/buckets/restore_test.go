@@ -8,7 +8,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer"
@@ -28,7 +28,7 @@ type restoreFixture struct {
 
 func TestForcedRestore(t *testing.T) {
 	p := peertest.Start(t, nil)
-	f := restoreFixture{Store: storeOf(t, p), ctx: consensus.AsOperator(t.Context()), peer: p,
+	f := restoreFixture{Store: storeOf(t, p), ctx: authz.AsOperator(t.Context()), peer: p,
 		probe: &peertest.RepairProbe{}}
 	testkit.Must(t, p.Pinset().Resources.Register(f.probe))
 	testkit.Must(t, p.Pinset().Resources.Register(f.Store))

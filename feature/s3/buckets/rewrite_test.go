@@ -14,7 +14,7 @@ import (
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -22,7 +22,7 @@ import (
 // rewriteStep does one round of the leader's work, and reports whether it is done.
 func rewriteStep(t *testing.T, b *Bucket) (done bool) {
 	t.Helper()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	notes, err := b.s.o.State.Values(ctx, kindNotes)
 	testkit.Must(t, err)
 	for _, note := range notes {
@@ -53,12 +53,12 @@ func allVersions(t *testing.T, b *Bucket) []Object {
 // checkClaims compares the pins with the records, and checks that no private key names a pin.
 func checkClaims(t *testing.T, b *Bucket) {
 	t.Helper()
-	ctx, roots := consensus.AsOperator(t.Context()), make(map[string]bool)
+	ctx, roots := authz.AsOperator(t.Context()), make(map[string]bool)
 	testkit.Must(t, b.roots(ctx, func(root pins.Root) error {
 		roots[root.Cid.String()] = true
 		entry, err := b.s.o.State.Local().Entry(ctx, root.Cid)
-		private := strings.HasPrefix(root.Name, consensus.PrivatePin)
-		if !entry.Pin.Defined() || private != consensus.IsPrivate(entry.Claims[0]) {
+		private := strings.HasPrefix(root.Name, authz.PrivatePin)
+		if !entry.Pin.Defined() || private != authz.IsPrivate(entry.Claims[0]) {
 			t.Errorf("got the pin %+v for %s", entry.Pin, root.Name)
 		}
 		return err
@@ -73,7 +73,7 @@ func checkClaims(t *testing.T, b *Bucket) {
 func TestRewriteModel(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
-		ctx, random := consensus.AsOperator(t.Context()), rand.New(rand.NewPCG(seed, 0))
+		ctx, random := authz.AsOperator(t.Context()), rand.New(rand.NewPCG(seed, 0))
 		b := OpenStore(t).Make(t, "model", Settings{Versioning: Enabled})
 		b.s.rewriteSlice = 0
 		written := make(map[string]Object) // by version; Type has the content
@@ -125,7 +125,7 @@ func checkRewritten(t *testing.T, b *Bucket, written map[string]Object) {
 // A writer with the settings from before the change adds a key that the leader has passed.
 func TestWritesBehindThePass(t *testing.T) {
 	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	b := OpenStore(t).Make(t, "behind", Settings{Kind: Private})
 	b.s.rewriteSlice = 0
 	for _, key := range []string{"b", "c", "d"} {
@@ -152,7 +152,7 @@ func TestWritesBehindThePass(t *testing.T) {
 // An upload that is under way when its bucket becomes private never ends up on IPFS.
 func TestUploadsWhileGoingPrivate(t *testing.T) {
 	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	s := OpenStore(t)
 	early := s.Make(t, "uploads", Settings{})
 	uploads, parts := make([]Upload, 2), make([][]Part, 2)
@@ -199,7 +199,7 @@ func TestUploadsWhileGoingPrivate(t *testing.T) {
 // A version that cannot be rewritten is reported, and does not hold up the others.
 func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 	t.Parallel()
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	b := OpenStore(t).Make(t, "failing", Settings{Kind: Private})
 	put(t, b, Object{Key: "a"}, "a")
 	put(t, b, Object{Key: "b"}, "b")
@@ -234,7 +234,7 @@ func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 // Earlier releases know only version 1 of a bucket's record.
 func TestEarlierReleasesKeepOut(t *testing.T) {
 	t.Parallel()
-	ctx, s := consensus.AsOperator(t.Context()), OpenStore(t)
+	ctx, s := authz.AsOperator(t.Context()), OpenStore(t)
 	for name, use := range map[string]func(b *Bucket) error{
 		"kind": func(b *Bucket) error { return b.SetKind(ctx, Private) },
 		"object": func(b *Bucket) error {

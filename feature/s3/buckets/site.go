@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/internal/parse"
@@ -48,11 +49,11 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	if err := b.checkFree(ctx, name); err != nil {
 		return err
 	}
-	name, err = b.publish(consensus.AsSideEffect(ctx), name, errorKeyIn(config))
+	name, err = b.publish(authz.AsSideEffect(ctx), name, errorKeyIn(config))
 	if err != nil {
 		return err
 	}
-	consensus.Describe(ctx, "publish the bucket %s", b.Name)
+	authz.Describe(ctx, "publish the bucket %s", b.Name)
 	err = b.Change(ctx, func(s *Settings) error {
 		s.Site = Site{On: true, IPNS: name.IPNS}
 		if config != "" {
@@ -91,7 +92,7 @@ func (b *Bucket) checkFree(ctx context.Context, name api.Name) error {
 // BucketOfSite returns the bucket whose changes are published under a name, or "".
 func (s *Store) BucketOfSite(ctx context.Context, name api.Name) (string, error) {
 	// Unreadable buckets are skipped, because they publish nothing.
-	all, _, err := s.Readable(consensus.AsOperator(ctx))
+	all, _, err := s.Readable(authz.AsOperator(ctx))
 	for _, b := range all {
 		mayPublish := b.Account == "" || b.Account == name.Account ||
 			slices.Contains(name.Editors, b.Account)
@@ -157,7 +158,7 @@ func (b *Bucket) Unpublish(ctx context.Context) error {
 	if err := b.takeDown(ctx); err != nil {
 		return err
 	}
-	consensus.Describe(ctx, "stop publishing the bucket %s", b.Name)
+	authz.Describe(ctx, "stop publishing the bucket %s", b.Name)
 	return b.setSite(ctx, func(s *Site) { s.On, s.Problem = false, "" })
 }
 
@@ -166,7 +167,7 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 		return nil
 	}
 	b.s.builds.take(b.ID).discard()
-	ctx = b.asOwner(consensus.AsSideEffect(ctx))
+	ctx = b.asOwner(authz.AsSideEffect(ctx))
 	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, api.NameRequest{Gone: new(true)})
 	if isNameLost(err) {
 		return nil
@@ -188,7 +189,7 @@ func (b *Bucket) republish(ctx context.Context) error {
 		return nil
 	}
 	// The cluster is the actor, because a website version combines the writes of many clients.
-	ctx = consensus.WithActor(ctx, consensus.ByCluster)
+	ctx = authz.WithActor(ctx, authz.ByCluster)
 	refused, err := b.updateName(ctx)
 	if err != nil {
 		return err

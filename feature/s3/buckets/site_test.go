@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/fault"
@@ -16,7 +17,7 @@ import (
 
 func TestWebsite(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	b := s.Make(t, "my.site", Settings{})
 	showsObjects := func() bool {
 		t.Helper()
@@ -70,7 +71,7 @@ func TestWebsite(t *testing.T) {
 // The leader has found the name up, and builds the next version. A takedown meanwhile must last.
 func TestTakedownOutlastsARunningUpdate(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	for label, takeDown := range map[string]func(b *Bucket) error{
 		"website-off": func(b *Bucket) error { return b.Unpublish(ctx) },
 		"name-down": func(b *Bucket) error {
@@ -101,7 +102,7 @@ func TestTakedownOutlastsARunningUpdate(t *testing.T) {
 
 func TestFailedTakedownIsReported(t *testing.T) {
 	t.Parallel()
-	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
 	b := s.Make(t, "website", Settings{})
 	testkit.Must(t, b.Publish(ctx))
 	stored, err := s.o.State.Values(ctx, "key/")

@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -34,10 +35,10 @@ type Options struct {
 	State     *consensus.Consensus
 	Pins      *pins.Pinset
 	Sites     *sites.Sites
-	DAG       ipld.NodeGetter                      // reads blocks from any member
-	Cold      *coldread.Reads                      // may be nil
-	Owner     func(account string) consensus.Owner // returns an account with its quota
-	Now       func() time.Time                     // the cluster's time, from all members' clocks
+	DAG       ipld.NodeGetter                  // reads blocks from any member
+	Cold      *coldread.Reads                  // may be nil
+	Owner     func(account string) authz.Owner // returns an account with its quota
+	Now       func() time.Time                 // the cluster's time, from all members' clocks
 	Documents Documents
 	// CheckCopies returns an error unless the cluster can keep this number of copies of existing
 	// content.
@@ -136,7 +137,7 @@ func (b *Bucket) record() records.Record[Settings] {
 
 // Bucket returns a bucket of any account, or ErrNoBucket.
 func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)
 	}
 	r, err := s.buckets.Get(ctx, name)
@@ -156,14 +157,14 @@ func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !b.belongsTo(consensus.OwnerOf(ctx)) {
+	if !b.belongsTo(authz.OwnerOf(ctx)) {
 		return nil, fmt.Errorf("%.63s: %w", name, ErrNoBucket)
 	}
 	return b, nil
 }
 
-func (b *Bucket) belongsTo(who consensus.Owner) bool {
-	return who.May(consensus.Change, consensus.KindClaim, b.Account)
+func (b *Bucket) belongsTo(who authz.Owner) bool {
+	return who.May(authz.Change, authz.KindClaim, b.Account)
 }
 
 // List returns the buckets that the owner of ctx may change, by name.
@@ -177,13 +178,13 @@ func (s *Store) List(ctx context.Context) ([]*Bucket, error) {
 
 // Readable is List for work that goes on despite unreadable buckets. It returns their errors too.
 func (s *Store) Readable(ctx context.Context) (list []*Bucket, unreadable []error, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, nil, fmt.Errorf("list buckets: %w", err)
 	}
 	all, err := s.buckets.Readable(ctx,
 		func(u records.UnreadableRecord) { unreadable = append(unreadable, u.Err) })
 	for _, r := range all {
-		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
+		if b := s.bucketOf(r); b.belongsTo(authz.OwnerOf(ctx)) {
 			list = append(list, b)
 		}
 	}
@@ -211,11 +212,11 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 	}
 	with.HadPrivate = with.Kind == Private
 	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
-	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Now().UTC()
+	with.Account, with.Created = authz.OwnerOf(ctx).Name, s.o.Now().UTC()
 	if with.Documents == nil {
 		with.Documents = make(map[string]string)
 	}
-	consensus.Describe(ctx, "create the bucket %s", name)
+	authz.Describe(ctx, "create the bucket %s", name)
 	err := records.Commit(ctx, s.o.State, s.buckets.Put(name, with).IfRevision(0))
 	if errors.Is(err, consensus.ErrConflict) {
 		return fmt.Errorf("%s: %w", name, ErrExists)
@@ -288,13 +289,13 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 		return err
 	}
 	if b.Site.On {
-		_, err := b.s.o.Sites.Change(consensus.AsSideEffect(ctx), b.Site.IPNS,
+		_, err := b.s.o.Sites.Change(authz.AsSideEffect(ctx), b.Site.IPNS,
 			api.NameRequest{Account: account})
 		if err != nil {
 			return err
 		}
 	}
-	consensus.Describe(ctx, "give the bucket %s to %s", b.Name, account)
+	authz.Describe(ctx, "give the bucket %s to %s", b.Name, account)
 	err = b.Change(ctx, func(s *Settings) error {
 		s.Account = to.Name
 		return nil
@@ -306,8 +307,8 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 }
 
 // handOverClaims charges the bucket's content to an account, even beyond its quota.
-func (b *Bucket) handOverClaims(ctx context.Context, to consensus.Owner) error {
-	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
+func (b *Bucket) handOverClaims(ctx context.Context, to authz.Owner) error {
+	unlimited := authz.WithOwner(ctx, authz.Owner{Name: authz.OwnerOf(ctx).Name})
 	err := b.s.o.Pins.Accounts.HandOverClaims(unlimited, b.claimant(), to, b.rootsDuringWrites)
 	if err != nil {
 		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
@@ -317,12 +318,12 @@ func (b *Bucket) handOverClaims(ctx context.Context, to consensus.Owner) error {
 }
 
 // asOwner returns a context for work on behalf of the bucket's account, charged to its quota. If
-// ctx has no consensus.Owner, asOwner returns ctx unchanged.
+// ctx has no authz.Owner, asOwner returns ctx unchanged.
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
-	if consensus.CheckOwner(ctx) != nil {
+	if authz.CheckOwner(ctx) != nil {
 		return ctx
 	}
-	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
+	return authz.WithOwner(ctx, b.s.o.Owner(b.Account))
 }
 
 // keyPrefix returns the key prefix for one kind of the bucket's records.
@@ -330,7 +331,7 @@ func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.I
 
 // ToAPI returns the bucket as clients see it.
 func (b *Bucket) ToAPI() api.Bucket {
-	shown := api.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
+	shown := api.Bucket{Name: b.Name, Account: cmp.Or(b.Account, authz.ByCluster),
 		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults(),
 		Kind: string(cmp.Or(b.Kind, OnIPFS)), Unchosen: b.Kind == ""}
 	if b.Site.On {

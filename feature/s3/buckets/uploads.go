@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -84,7 +85,7 @@ func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error)
 	}
 	o.SealedKey = key.sealed
 	u := Upload{ID: uuid.NewString(), Key: o.Key, By: by, Began: b.s.o.Now().UTC(), Object: o}
-	return u, b.commit(consensus.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
+	return u, b.commit(authz.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
 		c.add(b.uploads().Put(u.ID, u))
 		return nil
 	})
@@ -204,7 +205,7 @@ func (b *Bucket) encryptUpload(ctx context.Context, u Upload, stays bool) (Uploa
 		return u, err
 	}
 	var stored records.Record[Upload]
-	err = b.transact(consensus.AsSideEffect(ctx), nil, func(ctx context.Context, c *change) error {
+	err = b.transact(authz.AsSideEffect(ctx), nil, func(ctx context.Context, c *change) error {
 		stored, err = b.upload(ctx, u.Key, u.ID)
 		if err != nil {
 			return err

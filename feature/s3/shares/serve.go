@@ -17,7 +17,7 @@ import (
 
 	"github.com/versity/versitygw/backend"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -38,8 +38,8 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD are allowed here", http.StatusMethodNotAllowed)
 		return
 	}
-	anonymous := consensus.Owner{Name: "anonymous", Confined: true, Tenant: true}
-	r = r.WithContext(consensus.WithOwner(r.Context(), anonymous))
+	anonymous := authz.Owner{Name: "anonymous", Confined: true, Tenant: true}
+	r = r.WithContext(authz.WithOwner(r.Context(), anonymous))
 	b, o, err := s.open(r)
 	switch {
 	case errors.Is(err, errEnded):

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -126,7 +127,7 @@ func (s *Store) Create(ctx context.Context, b *buckets.Bucket, may buckets.Permi
 	now := s.now().UTC()
 	link := record{Hash: hashOf(token), Bucket: b.Name, BucketID: b.ID, Account: b.Account, Key: key,
 		Stamp: o.Stamp, Created: now, Expires: now.Add(lifetime)}
-	consensus.Describe(ctx, "create the share link %s in the bucket %s, until %s", id, b.Name,
+	authz.Describe(ctx, "create the share link %s in the bucket %s, until %s", id, b.Name,
 		link.Expires.Format(time.RFC3339))
 	if err := records.Commit(ctx, s.state, s.links.Put(id, link).IfRevision(0)); err != nil {
 		return Link{}, fmt.Errorf("create a link in the bucket %s: %w", b.Name, err)
@@ -176,7 +177,7 @@ func (s *Store) Revoke(ctx context.Context, b *buckets.Bucket, id string) error 
 		return httperr.With(http.StatusNotFound,
 			fmt.Errorf("the bucket %s has no such link; it may have ended already", b.Name))
 	}
-	consensus.Describe(ctx, "revoke the share link %s in the bucket %s", id, b.Name)
+	authz.Describe(ctx, "revoke the share link %s in the bucket %s", id, b.Name)
 	err = records.Commit(ctx, s.state, s.links.Delete(r))
 	if errors.Is(err, consensus.ErrConflict) { // a record changes only by its removal
 		return nil

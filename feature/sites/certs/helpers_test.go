@@ -30,6 +30,7 @@ import (
 	"github.com/letsencrypt/pebble/v2/wfe"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/dnstest"
@@ -66,7 +67,7 @@ type cluster struct {
 
 func newCluster(t *testing.T) *cluster {
 	t.Parallel()
-	c := &cluster{State: sharedlog.New().Join(t), t: t, ctx: consensus.AsOperator(t.Context()),
+	c := &cluster{State: sharedlog.New().Join(t), t: t, ctx: authz.AsOperator(t.Context()),
 		host: strings.ToLower(strings.NewReplacer("/", ".", "_", "-").Replace(t.Name())) + ".test"}
 	c.own = []string{c.host}
 	plain := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -256,5 +257,5 @@ func (c *Certs) update(ctx context.Context, host string,
 
 // commit stores a record if it has not changed. Certificates are the cluster's, whoever asks.
 func (c *Certs) commit(ctx context.Context, r hostRecord) error {
-	return records.Commit(consensus.AsOperator(ctx), c.o.State, c.hosts.Set(r))
+	return records.Commit(authz.AsOperator(ctx), c.o.State, c.hosts.Set(r))
 }

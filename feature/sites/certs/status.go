@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -118,7 +119,7 @@ func (c *Certs) Renew(ctx context.Context, host string) (api.HostCertificate, er
 		return api.HostCertificate{}, err
 	}
 	held := c.pausedUntil(all)
-	consensus.Describe(ctx, "renew the certificate of %s", host)
+	authz.Describe(ctx, "renew the certificate of %s", host)
 	r, err := c.update(ctx, host, func(r *record) error {
 		now := c.o.Now()
 		if r.Running && now.Sub(r.LastOrder) < orderTimeout {

@@ -11,6 +11,7 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -39,7 +40,7 @@ func newStorage(o Options) *storage {
 
 // Store implements certmagic.Storage.
 func (s *storage) Store(ctx context.Context, key string, value []byte) error {
-	return records.Commit(consensus.AsOperator(ctx), s.files.State, s.files.Put(key, value))
+	return records.Commit(authz.AsOperator(ctx), s.files.State, s.files.Put(key, value))
 }
 
 // Load implements certmagic.Storage.
@@ -53,7 +54,7 @@ func (s *storage) Load(ctx context.Context, key string) ([]byte, error) {
 
 // Delete implements certmagic.Storage, for files.
 func (s *storage) Delete(ctx context.Context, key string) error {
-	_, err := s.files.State.Commit(consensus.AsOperator(ctx), consensus.CommitOptions{},
+	_, err := s.files.State.Commit(authz.AsOperator(ctx), consensus.CommitOptions{},
 		pinset.DelValueOp(s.files.Prefix+key))
 	return err
 }
@@ -102,7 +103,7 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 			continue
 		}
 		held.Value = s.now().Add(lease)
-		err = records.Commit(consensus.AsOperator(ctx), s.locks.State, s.locks.Set(held))
+		err = records.Commit(authz.AsOperator(ctx), s.locks.State, s.locks.Set(held))
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
 		}
@@ -112,7 +113,7 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 
 // Unlock implements certmagic.Locker.
 func (s *storage) Unlock(ctx context.Context, name string) error {
-	_, err := s.locks.State.Commit(consensus.AsOperator(ctx), consensus.CommitOptions{},
+	_, err := s.locks.State.Commit(authz.AsOperator(ctx), consensus.CommitOptions{},
 		pinset.DelValueOp(s.locks.Prefix+name))
 	return err
 }

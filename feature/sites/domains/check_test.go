@@ -16,7 +16,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -120,14 +120,14 @@ func TestAdmitSparesOtherWebsites(t *testing.T) {
 	d := New(Options{Settings: Settings{Hosts: func() []string { return []string{"*.gw.test"} },
 		Resolver: dnstest.Start(t, `_dnslink.theirs.test TXT "dnslink=/ipns/k51other"`,
 			`_dnslink.mine.test TXT "dnslink=/ipns/k51mine"`).Addr}})
-	user := consensus.WithOwner(t.Context(), consensus.Owner{Name: "alice", Confined: true})
+	user := authz.WithOwner(t.Context(), authz.Owner{Name: "alice", Confined: true})
 	for host, want := range map[string]bool{"theirs.test": false, "a.gw.test": false,
 		"www.theirs.test": false, // theirs.test would redirect to it
 		"mine.test":       true, "www.mine.test": true, "new.test": true} {
 		if err := d.Admit(user, host, "k51mine"); (err == nil) != want {
 			t.Errorf("%s for a user: %v", host, err)
 		}
-		if err := d.Admit(consensus.AsOperator(t.Context()), host, "k51mine"); err != nil {
+		if err := d.Admit(authz.AsOperator(t.Context()), host, "k51mine"); err != nil {
 			t.Errorf("%s for an administrator: %v", host, err)
 		}
 	}
@@ -137,7 +137,7 @@ func TestAdmitSparesOtherWebsites(t *testing.T) {
 func TestFailingResolver(t *testing.T) {
 	w := startWeb(t)
 	w.resolver.Set("gw.test A 127.0.0.1")
-	user := consensus.WithOwner(t.Context(), consensus.Owner{Name: "alice", Confined: true})
+	user := authz.WithOwner(t.Context(), authz.Owner{Name: "alice", Confined: true})
 	for name, spoil := range map[string]func(*dns.Msg){
 		"SERVFAIL":     func(m *dns.Msg) { m.Rcode = dns.RcodeServerFailure },
 		"REFUSED":      func(m *dns.Msg) { m.Rcode = dns.RcodeRefused },

@@ -21,7 +21,7 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/net/publicsuffix"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/reach"
@@ -174,7 +174,7 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	if inDomain(host, d.o.Sites) {
 		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
 	}
-	confined := consensus.OwnerOf(ctx).Confined
+	confined := authz.OwnerOf(ctx).Confined
 	for _, own := range append(d.own(), "localhost") {
 		below, star := strings.CutPrefix(own, "*.")
 		listed := host == own || star && inDomain(host, below)

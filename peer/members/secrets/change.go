@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -124,7 +125,7 @@ func (s *Secrets) offer(ctx context.Context) error {
 	defer loop.Stop()
 	for loop.Tick(ctx, offerPause) {
 		if now := s.active.Load(); now.Offered {
-			audited := consensus.WithAction(ctx, &consensus.Action{
+			audited := authz.WithAction(ctx, &authz.Action{
 				What: "adopt a changed cluster.secret from the settings of a peer"})
 			err := s.change(audited, now.Secrets[0])
 			if errors.Is(err, errSameSecret) {
@@ -147,7 +148,7 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 		secret = make([]byte, 32)
 		_, _ = rand.Read(secret) // never fails: it crashes the process instead
 	}
-	consensus.Describe(ctx, "rotate the cluster's secret")
+	authz.Describe(ctx, "rotate the cluster's secret")
 	if err := s.change(ctx, secret); err != nil {
 		return nil, nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
@@ -68,7 +68,7 @@ func (f *fleet) stop(s *Secrets) {
 func (f *fleet) store(key string, by *Secrets) {
 	f.t.Helper()
 	op := pinset.SetValueOp(key, by.Seal(key, []byte("plain "+key)))
-	if err := records.Commit(consensus.AsOperator(f.t.Context()), f.state, op); err != nil {
+	if err := records.Commit(authz.AsOperator(f.t.Context()), f.state, op); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -94,7 +94,7 @@ func (f *fleet) settle(s *Secrets) {
 	f.t.Helper()
 	for more := true; more; {
 		var err error
-		if more, err = s.finishRotation(consensus.AsOperator(f.t.Context())); err != nil {
+		if more, err = s.finishRotation(authz.AsOperator(f.t.Context())); err != nil {
 			f.t.Fatal(err)
 		}
 	}
@@ -108,7 +108,7 @@ func TestChange(t *testing.T) {
 	f.stop(f.open(away, secret(1)))
 	f.store("key/old", two)
 	for n := byte(2); n < 5; n++ {
-		got, late, err := one.RotateSecret(consensus.AsOperator(t.Context()), secret(n))
+		got, late, err := one.RotateSecret(authz.AsOperator(t.Context()), secret(n))
 		// The other peer follows when it must open something.
 		if err != nil || !bytes.Equal(got, secret(n)) || len(late) != 1 {
 			t.Fatalf("rotate: %x, %v, %v", got, late, err)
@@ -141,17 +141,17 @@ func TestRefusedChanges(t *testing.T) {
 	f := newFleet(t)
 	one := f.open(t.TempDir(), secret(1))
 	f.older = []string{"peer3"}
-	if _, _, err := one.RotateSecret(consensus.AsOperator(t.Context()),
+	if _, _, err := one.RotateSecret(authz.AsOperator(t.Context()),
 		nil); err == nil || !strings.Contains(err.Error(), "peer3") {
 		t.Errorf("with a member of an earlier release: %v", err)
 	}
 	f.older = nil
-	if _, _, err := one.RotateSecret(consensus.AsOperator(t.Context()), secret(2)); err != nil {
+	if _, _, err := one.RotateSecret(authz.AsOperator(t.Context()), secret(2)); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range []byte{1, 2} {
 		var status interface{ HTTPStatus() int }
-		if _, _, err := one.RotateSecret(consensus.AsOperator(t.Context()), secret(n)); !errors.As(err,
+		if _, _, err := one.RotateSecret(authz.AsOperator(t.Context()), secret(n)); !errors.As(err,
 			&status) ||
 			status.HTTPStatus() != 409 {
 			t.Errorf("secret %d again: %v", n, err)
@@ -170,7 +170,7 @@ func TestSettings(t *testing.T) {
 	if !again.active.Load().Offered {
 		t.Fatal("the new secret of the settings does not go to the cluster")
 	}
-	if err := again.change(consensus.AsOperator(t.Context()), secret(2)); err != nil {
+	if err := again.change(authz.AsOperator(t.Context()), secret(2)); err != nil {
 		t.Fatal(err)
 	}
 	if err := other.follow(); err != nil || !bytes.Equal(other.Network.Current(), secret(2)) {
@@ -195,7 +195,7 @@ func TestBackups(t *testing.T) {
 		f := newFleet(t)
 		from := f.open(t.TempDir(), secret(1))
 		if rotated {
-			if _, _, err := from.RotateSecret(consensus.AsOperator(t.Context()), secret(2)); err != nil {
+			if _, _, err := from.RotateSecret(authz.AsOperator(t.Context()), secret(2)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -207,7 +207,7 @@ func TestBackups(t *testing.T) {
 		for n := byte(1); n < 4; n++ {
 			to := newFleet(t).open(t.TempDir(), secret(n))
 			want := n == 1 && !rotated || n == 2 && rotated
-			ok, err := to.Accept(consensus.AsOperator(t.Context()), proof)
+			ok, err := to.Accept(authz.AsOperator(t.Context()), proof)
 			if err != nil || ok != want {
 				t.Errorf("rotated %v: a cluster with the secret %d accepts: %v, %v", rotated, n, ok, err)
 			}
@@ -215,10 +215,10 @@ func TestBackups(t *testing.T) {
 				t.Errorf("rotated %v: a cluster with the secret %d opens %q, %v", rotated, n, plain, err)
 			}
 		}
-		if _, _, err := from.RotateSecret(consensus.AsOperator(t.Context()), secret(9)); err != nil {
+		if _, _, err := from.RotateSecret(authz.AsOperator(t.Context()), secret(9)); err != nil {
 			t.Fatal(err)
 		}
-		if ok, err := from.Accept(consensus.AsOperator(t.Context()), proof); err != nil || !ok {
+		if ok, err := from.Accept(authz.AsOperator(t.Context()), proof); err != nil || !ok {
 			t.Errorf("rotated %v: the cluster refuses its own earlier backup: %v", rotated, err)
 		}
 	}

@@ -32,6 +32,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -86,7 +87,7 @@ type Holdings struct {
 // Open starts to serve the other members. Close must be called, before the host closes.
 func Open(o Options) *Holdings {
 	// Members act as the operator, because they know the cluster secret.
-	e := streamrpc.NewEndpoint(consensus.AsOperator(context.Background()), o.Host, holdingsProtocol)
+	e := streamrpc.NewEndpoint(authz.AsOperator(context.Background()), o.Host, holdingsProtocol)
 	h := &Holdings{o: o, endpoint: e}
 	h.await = streamrpc.NewMethod(e, "await", awaitRequestCodec(), awaitReplyCodec(), h.serveAwait)
 	h.query = streamrpc.NewFeed(e, "survey", queryCodec(), reportTimeout, h.serveQuery)

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
@@ -36,7 +37,7 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	h := Open(Options{Host: here, Local: fullPeer{}, Logger: slog.New(slog.DiscardHandler),
 		StallTimeout: func() time.Duration { return time.Hour }})
 	defer h.Close()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), time.Minute)
+	ctx, cancel := context.WithTimeout(authz.AsOperator(t.Context()), time.Minute)
 	defer cancel()
 	err := h.wait(ctx, here.ID(), CommittedPin{Pin: clusterapi.PinCid(someCID(t))}, func() bool {
 		return false
@@ -146,14 +147,14 @@ func TestHolderThatSaysGone(t *testing.T) {
 			pin := clusterapi.PinWithOpts(someCID(t), clusterapi.PinOptions{ReplicationFactorMin: 2,
 				ReplicationFactorMax: 2})
 			pin.Allocations = []peer.ID{here.ID(), there.ID()}
-			done, err := state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+			done, err := state.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 				pinset.PinOp(pin))
 			if err == nil && c.then != nil {
-				_, err = state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+				_, err = state.Commit(authz.AsOperator(t.Context()), consensus.CommitOptions{},
 					c.then(pin, testkit.PeerID(t)))
 			}
 			testkit.Must(t, err)
-			err = h.WaitForCopies(consensus.AsOperator(t.Context()),
+			err = h.WaitForCopies(authz.AsOperator(t.Context()),
 				CommittedPin{Pin: pin, Index: done.Index, HeldLocally: true}, 2)
 			if c.acked && err != nil || !c.acked && !errors.Is(err, ErrTooFewHolders) {
 				t.Errorf("got %v; want an acknowledgement: %t", err, c.acked)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -38,7 +38,7 @@ type listener struct {
 // false.
 func (m *Mover) Rebalance(ctx context.Context, leads func() bool, dry bool,
 	each func(api.Move) error) error {
-	ctx = consensus.AsOperator(ctx)
+	ctx = authz.AsOperator(ctx)
 	s, err := m.rebalanceState(ctx)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -126,7 +127,7 @@ func New(state records.State, setting Copies) *Policy {
 func (p *Policy) RulesFor(ctx context.Context, owner string) (Rules, error) {
 	ctx = consensus.WithStale(consensus.WithoutReadSnapshot(ctx))
 	rules, err := p.cachedDefault(ctx)
-	if err != nil || !consensus.IsResource(owner) {
+	if err != nil || !authz.IsResource(owner) {
 		return rules, err
 	}
 	own, err := p.OwnCopies(ctx, owner)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -17,7 +17,7 @@ import (
 func openPolicy(t *testing.T) (context.Context, *Policy) {
 	state := lone.Open(t, t.TempDir())
 	<-state.Ready(t.Context())
-	return consensus.AsOperator(t.Context()), New(state, exactly(-1))
+	return authz.AsOperator(t.Context()), New(state, exactly(-1))
 }
 
 // event is a command if it has no members, and otherwise their common setting.
@@ -75,7 +75,7 @@ func TestSettingsAndCommands(t *testing.T) {
 
 func TestOwnCopies(t *testing.T) {
 	ctx, p := openPolicy(t)
-	album, other := consensus.ClaimPrefix("albums")+"1", consensus.ClaimPrefix("albums")+"2"
+	album, other := authz.ClaimPrefix("albums")+"1", authz.ClaimPrefix("albums")+"2"
 	for _, step := range []struct{ set, want Copies }{
 		{Copies{2, 3}, Copies{2, 3}}, {exactly(1), exactly(1)}, {Copies{}, exactly(-1)},
 	} {
@@ -96,7 +96,7 @@ func TestOwnCopies(t *testing.T) {
 func TestImpossibleCopiesChangeNothing(t *testing.T) {
 	ctx, p := openPolicy(t)
 	for _, c := range []Copies{{0, 2}, {2, 0}, {3, 2}, {-1, 2}, {2, -1}, {-2, -2}} {
-		if _, err := p.SetOwnCopies(ctx, consensus.ClaimPrefix("albums")+"1", c); err == nil {
+		if _, err := p.SetOwnCopies(ctx, authz.ClaimPrefix("albums")+"1", c); err == nil {
 			t.Errorf("%d to %d copies are accepted for a resource", c.Min, c.Max)
 		}
 		if err := p.Change(ctx, c, func(pace *Pace) { pace.Balance = false }); err == nil {

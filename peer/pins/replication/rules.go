@@ -5,7 +5,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -50,7 +50,7 @@ func (r Rules) FollowsDefault(c pinset.Claim) bool {
 	}
 	_, own := r.Owners[c.Owner]
 	return CopiesOf(c.Pin.PinOptions) == r.FirstDefault || own ||
-		r.SetByOperator && consensus.IsResource(c.Owner)
+		r.SetByOperator && authz.IsResource(c.Owner)
 }
 
 // Apply returns an entry with the current numbers in its claims, and whether any has changed.

@@ -3,7 +3,7 @@ package replication
 import (
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -18,7 +18,7 @@ func claimWith(owner string, origin pinset.Copies, n int) pinset.Claim {
 
 func TestRulesGiveClaimsTheirCopies(t *testing.T) {
 	const unknown, follows, own = pinset.UnknownCopies, pinset.DefaultCopies, pinset.OwnCopies
-	album := consensus.ClaimPrefix("albums") + "1"
+	album := authz.ClaimPrefix("albums") + "1"
 	unagreed := Rules{Default: exactly(2), FirstDefault: exactly(2)}
 	upgraded := Rules{Default: exactly(2), FirstDefault: exactly(2), Agreed: true}
 	bySettings := Rules{Default: exactly(3), FirstDefault: exactly(2), Agreed: true}

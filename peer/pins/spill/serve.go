@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
@@ -25,7 +25,7 @@ type Space interface {
 	// Whole reports whether the target has all blocks below a CID.
 	Whole(context.Context, clusterapi.Cid) (bool, error)
 	// Hold fetches the missing blocks of a pin, syncs all its blocks, and returns their size. They
-	// count toward the quota of the consensus.Owner in ctx. idleTimeout, unless 0, shortens the wait
+	// count toward the quota of the authz.Owner in ctx. idleTimeout, unless 0, shortens the wait
 	// for a block.
 	Hold(ctx context.Context, pin clusterapi.Pin, idleTimeout time.Duration) (Size, error)
 	// End ends the spill. If settled is false, the source may still commit a pin of held content.
@@ -116,7 +116,7 @@ func hold(ctx context.Context, space Space, cmd command) (reply, error) {
 	}
 	// the CID stays undefined without an earlier version
 	opts.PinUpdate, _ = clusterapi.CastCid(cmd.Previous)
-	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: cmd.Account, MaxBytes: cmd.MaxBytes})
+	ctx = authz.WithOwner(ctx, authz.Owner{Name: cmd.Account, MaxBytes: cmd.MaxBytes})
 	if cmd.NoGateways {
 		ctx = exchange.WithoutGateways(ctx)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
@@ -33,7 +34,7 @@ type Options struct {
 	// peer refuses the content when it is full.
 	MaySpill func(context.Context) (bool, error)
 	// OverQuota returns the error for content whose bytes exceed an owner's quota.
-	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
+	OverQuota func(authz.Owner, uint64) *consensus.QuotaError
 }
 
 // Spiller stores the blocks of one request on other members. It costs nothing while this peer has
@@ -76,7 +77,7 @@ func (sp *Spiller) Used() bool { return sp.Target() != "" }
 // HoldAnywhere is hold on the first member that has space. It tries the likely members first, which
 // may have the blocks already. full is the error with which this peer has refused the content, or
 // nil if the spill has a target already.
-func (sp *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
+func (sp *Spiller) HoldAnywhere(ctx context.Context, payer authz.Owner, pin clusterapi.Pin,
 	likely []peer.ID, full error) (target peer.ID, size Size, err error) {
 	targets, err := sp.candidates(ctx, likely, full)
 	if err != nil {
@@ -144,7 +145,7 @@ const shortIdleTimeout = 5 * time.Second
 
 // TryHold is like hold, for a source that could fetch the content itself. The target therefore
 // waits only shortIdleTimeout for a block. TryHold fails if Options.MaySpill forbids spilling.
-func (sp *Spiller) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
+func (sp *Spiller) TryHold(ctx context.Context, payer authz.Owner, id peer.ID,
 	pin clusterapi.Pin) (Size, error) {
 	allowed, err := sp.o.MaySpill(ctx)
 	if err != nil {
@@ -159,7 +160,7 @@ func (sp *Spiller) TryHold(ctx context.Context, payer consensus.Owner, id peer.I
 // hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
 // known. The pin's PinUpdate may name an earlier version, and the payer's quota limits the fetch.
 // The caller must not hold the lock of any CID.
-func (sp *Spiller) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
+func (sp *Spiller) hold(ctx context.Context, payer authz.Owner, id peer.ID, pin clusterapi.Pin,
 	idleTimeout time.Duration) (Size, error) {
 	sp.mu.Lock()
 	defer sp.mu.Unlock()

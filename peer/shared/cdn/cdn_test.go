@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -59,7 +59,7 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, ctx: consensus.AsOperator(t.Context()), state: lone.Open(t, t.TempDir())}
+	r := &rig{t: t, ctx: authz.AsOperator(t.Context()), state: lone.Open(t, t.TempDir())}
 	server := httptest.NewServer(http.HandlerFunc(r.serveHook))
 	t.Cleanup(server.Close)
 	r.hook = Hook{URL: weburl.URL(server.URL), TokenFile: filepath.Join(t.TempDir(), "token")}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/logging"
@@ -77,7 +77,7 @@ func (p *DenylistPurges) Serve(ctx context.Context) error {
 			continue
 		}
 		id := sha256.Sum256([]byte(strings.Join(tags, ","))) // replaces the same purge of another peer
-		err := records.Commit(consensus.AsOperator(ctx), p.State,
+		err := records.Commit(authz.AsOperator(ctx), p.State,
 			staleEntries(nil).Put(hex.EncodeToString(id[:16]), staleEntry{Tags: tags}))
 		if err != nil {
 			p.Changed(tags)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -102,7 +103,7 @@ func (d *Denylist) Add(ctx context.Context, r api.DenyRule) (api.DenyRule, error
 	if r, err = check(r); err != nil {
 		return r, err
 	}
-	consensus.Describe(ctx, "deny %s", r.Rule)
+	authz.Describe(ctx, "deny %s", r.Rule)
 	_, err = d.o.State.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
 		return addOps(ctx, d.o.State, r)
 	}, consensus.CommitOptions{})
@@ -164,7 +165,7 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 	if err != nil {
 		return err
 	}
-	consensus.Describe(ctx, "no longer deny %s", rule)
+	authz.Describe(ctx, "no longer deny %s", rule)
 	_, err = d.o.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		old, err := d.rules.Get(ctx, idOf(rule))
 		switch {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -53,7 +54,7 @@ func member(t *testing.T, state records.LeasedState) (*Denylist, *gate) {
 	d, err := Open(Options{State: state, Apply: g.apply, Logger: slog.New(slog.DiscardHandler)})
 	testkit.Must(t, err)
 	served := make(chan error, 1)
-	go func() { served <- d.Serve(consensus.AsOperator(t.Context())) }()
+	go func() { served <- d.Serve(authz.AsOperator(t.Context())) }()
 	t.Cleanup(func() {
 		if err := <-served; err != nil {
 			t.Errorf("serve: %v", err)
@@ -67,7 +68,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	a, atA := member(t, state)
 	b, atB := member(t, state)
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	made := api.DenyRule{Rule: v0, Reason: "spam", By: "token 1", At: time.Now().UTC()}
 	if got, err := a.Add(ctx, made); err != nil || got.Rule != "/ipfs/"+v0 {
 		t.Fatalf("%+v, %v", got, err)
@@ -110,7 +111,7 @@ func TestStoredRule(t *testing.T) {
 		`"by":"token 1","at":"2026-03-01T10:00:00Z"}`
 	state := lone.Open(t, t.TempDir())
 	d, _ := member(t, state)
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	old, err := d.rules.Codec.Decode([]byte(stored))
 	testkit.Must(t, err)
 	for _, r := range []api.DenyRule{old.public(), {Rule: hash}} {
@@ -135,7 +136,7 @@ func TestStoredRule(t *testing.T) {
 // A full list refuses a new rule, but a rule can still be replaced.
 func TestFullList(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	var ops []pinset.Op
 	for i := range maxRules {
 		rule := fmt.Sprintf("/ipfs/%s/%d", v1, i)

@@ -13,6 +13,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -222,7 +223,7 @@ func (s *fileSystem) advance(ctx context.Context, w *writer,
 	before, next cid.Cid) (commit func(context.Context) error) {
 	s.mu.Lock()
 	if next != before {
-		w.audit = append(w.audit, s.opts.Consensus.AuditOps(consensus.AsFrequent(ctx))...)
+		w.audit = append(w.audit, s.opts.Consensus.AuditOps(authz.AsFrequent(ctx))...)
 	}
 	w.next = next
 	w.seq++
@@ -274,7 +275,7 @@ func (s *fileSystem) startCommit(w *writer) {
 	w.audit = nil
 	s.running.Go(func() {
 		// One commit has the changes of many requests, which Begin has admitted.
-		done, err := s.publish(consensus.AsOperator(s.ctx), base, next, audit...)
+		done, err := s.publish(authz.AsOperator(s.ctx), base, next, audit...)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
@@ -47,7 +47,7 @@ func (s *fileSystem) replaceRoot(ctx context.Context, node ipld.Node) (
 	}
 	old = w.next
 	charged := old
-	if consensus.OwnerOf(ctx).MaxBytes > 0 {
+	if authz.OwnerOf(ctx).MaxBytes > 0 {
 		if _, err := s.findRoot(ctx, old); err != nil { // a lost tree has no size
 			charged = emptyTree().Root
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/testkit"
@@ -34,7 +34,7 @@ func TestLongWaitForACommitIsNotedWhenTheClientLeaves(t *testing.T) {
 
 // An operation may take longer than the timeout. Only the wait for a block fails it.
 func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	r.timeout = 50 * time.Millisecond
 	root, end, err := r.Begin(ctx)
 	testkit.Must(t, err)
@@ -67,7 +67,7 @@ func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 // An operation skips its own repeated writes. A later one stores the directory again, because a
 // collection may have removed it in between.
 func TestRepeatedWritesAreSkippedWithinOneOperation(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	folder := unixfs.EmptyDirNodeWithStat(0o700, time.Time{})
 	writes := func(root *mfs.Root) bool {
 		testkit.Must(t, mfs.PutNode(root, "/folder", folder))

@@ -12,7 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // graph maps blocks to their links. One letter names a block.
@@ -86,7 +86,7 @@ func TestDifference(t *testing.T) {
 			if _, same := c.new["r"]; same {
 				next = named(t, "r")
 			}
-			found, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"), next)
+			found, err := d.find(authz.AsOperator(t.Context()), named(t, "r"), next)
 			if errors.Is(err, errInconclusive) != c.inconclusive || err != nil && !c.inconclusive {
 				t.Fatal(err)
 			}
@@ -123,7 +123,7 @@ func TestDifferenceFails(t *testing.T) {
 	fails := func(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, broken }
 	good := graph{"r": "", "s": ""}.links(t, make(map[string]int))
 	for _, d := range []*dagDiff{{old: fails, new: good}, {old: good, new: fails}} {
-		if _, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"),
+		if _, err := d.find(authz.AsOperator(t.Context()), named(t, "r"),
 			named(t, "s")); !errors.Is(err, broken) {
 			t.Errorf("got %v", err)
 		}

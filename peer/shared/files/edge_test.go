@@ -5,13 +5,13 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // A member that becomes an edge keeps the tree while it votes, and until others confirm theirs.
 func TestEdgeGivesUpTheTree(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	member := r.another()
 	testkit.Must(t, r.put(ctx, "a", "one"))
 	testkit.Must(t, member.followAll(ctx))

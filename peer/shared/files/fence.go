@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -23,7 +24,7 @@ const (
 // FenceFailed lets collections remove the blocks of failed changes. Call it before CatchUp. If it
 // cannot commit, those blocks stay until a later call.
 func (f *Files) FenceFailed(ctx context.Context) {
-	fencing, cancel := context.WithCancel(consensus.AsOperator(f.ctx)) // not the caller's change
+	fencing, cancel := context.WithCancel(authz.AsOperator(f.ctx)) // not the caller's change
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	err := f.eachSystem(func(s *fileSystem, now tree) error { return s.fence(fencing, now) })

@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -88,7 +89,7 @@ func TestAbandonedChangesAreCollected(t *testing.T) {
 			r.Prepare(ctx, r.largeFolder(ctx, content))
 		},
 	} {
-		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Tenant: true})
+		ctx := authz.WithOwner(t.Context(), authz.Owner{Name: name, Confined: true, Tenant: true})
 		for _, earlier := range []string{"", "earlier"} { // an empty tree has no record
 			content := name + earlier
 			if earlier != "" {
@@ -112,7 +113,7 @@ func TestAbandonedChangesAreCollected(t *testing.T) {
 
 // A writer that is only slow sends its blocks again after a fence, and its uploads continue.
 func TestRunningChangesPassAFence(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	member := r.another()
 	root, commit, err := r.Join(ctx)
 	testkit.Must(t, err)
@@ -148,7 +149,7 @@ func TestRunningChangesPassAFence(t *testing.T) {
 // A collection may remove the blocks of a replaced writer, so it must not commit if its base
 // returns.
 func TestWriterStaysReplaced(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	other := r.another()
 	late := r.stage(ctx, "late", "late")
 	testkit.Must(t, other.put(ctx, "between", "between"))

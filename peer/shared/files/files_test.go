@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -64,7 +65,7 @@ func (r rig) another() rig {
 	other := open(r.t, o)
 	r.blocks.members.Admit(o.Node.Identity, "")
 	other.blocks.members.Admit(r.opts.Node.Identity, "")
-	testkit.Must(r.t, ipfs.Join(consensus.AsOperator(r.t.Context()), o.Node,
+	testkit.Must(r.t, ipfs.Join(authz.AsOperator(r.t.Context()), o.Node,
 		peer.AddrInfo{ID: r.opts.Node.Identity, Addrs: r.opts.Node.PeerHost.Addrs()}))
 	return other
 }
@@ -101,7 +102,7 @@ func (r rig) expect(ctx context.Context, want string) {
 
 func (r rig) spares(content string) (spared bool) {
 	r.t.Helper()
-	testkit.Must(r.t, r.EachProtected(consensus.AsOperator(r.t.Context()), func(c cid.Cid) error {
+	testkit.Must(r.t, r.EachProtected(authz.AsOperator(r.t.Context()), func(c cid.Cid) error {
 		spared = spared || c == leaf(content).Cid()
 		return nil
 	}))
@@ -117,7 +118,7 @@ func (r rig) revision() uint64 {
 // A change is protected from collections at once, and visible only after its commit. Waiting
 // changes share one commit.
 func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	first, second := r.stage(ctx, "a", "one"), r.stage(ctx, "b", "two")
 	r.expect(ctx, "")
 	if !r.spares("one") {
@@ -136,7 +137,7 @@ func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
 }
 
 func TestConflictDiscardsTheChange(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	late := r.stage(ctx, "late", "one")
 	testkit.Must(t, r.another().put(ctx, "early", "two"))
 	if err := late(ctx); !errors.Is(err, consensus.ErrConflict) {
@@ -148,7 +149,7 @@ func TestConflictDiscardsTheChange(t *testing.T) {
 
 // Neither a cancelled operation nor one whose blocks are not synced appears with a later change.
 func TestFailedChangeLeavesNothing(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	cancelled, cancel := context.WithCancel(ctx)
 	defer cancel()
 	root, end, err := r.Begin(cancelled)
@@ -170,7 +171,7 @@ func TestFailedChangeLeavesNothing(t *testing.T) {
 
 // A follower fetches the tree, and spares it across a restart until it has the next one.
 func TestFollowerHoldsTheTree(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	follower := r.another()
 	testkit.Must(t, r.put(ctx, "a", "one"))
 	testkit.Must(t, follower.fetchAll(ctx))
@@ -191,7 +192,7 @@ func TestFollowerHoldsTheTree(t *testing.T) {
 }
 
 func TestUploadJoinsOtherChanges(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	testkit.Must(t, err)
 	testkit.Must(t, r.put(ctx, "between", "one"))
@@ -205,7 +206,7 @@ func TestUploadJoinsOtherChanges(t *testing.T) {
 
 // An upload cannot be repeated, so it fails if another peer has replaced the tree below it.
 func TestUploadIntoAReplacedTreeFails(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	testkit.Must(t, err)
 	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
@@ -219,7 +220,7 @@ func TestUploadIntoAReplacedTreeFails(t *testing.T) {
 
 // The client must repeat an upload whose commit has a conflict, so it gets the same error.
 func TestUploadWithAConflictAsksForARetry(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	testkit.Must(t, err)
 	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
@@ -232,8 +233,8 @@ func TestUploadWithAConflictAsksForARetry(t *testing.T) {
 
 func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 	r := newRig(t)
-	tenant := consensus.WithOwner(t.Context(),
-		consensus.Owner{Name: "ann", Confined: true, Tenant: true, MaxBytes: 1000})
+	tenant := authz.WithOwner(t.Context(),
+		authz.Owner{Name: "ann", Confined: true, Tenant: true, MaxBytes: 1000})
 	root, commit, err := r.Join(tenant)
 	testkit.Must(t, err)
 	testkit.Must(t, mfs.PutNode(root, "/large", leaf(strings.Repeat("x", 1000))))
@@ -246,7 +247,7 @@ func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 
 // CatchUp wakes the follower, and returns once the follower has fetched the tree.
 func TestCatchUpWaitsForTheFollower(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	follower := r.another()
 	testkit.Must(t, r.put(ctx, "a", "one"))
 	caughtUp := make(chan error, 1)
@@ -264,8 +265,8 @@ func TestCatchUpWaitsForTheFollower(t *testing.T) {
 }
 
 func TestTenantsAndQuotas(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Tenant: true,
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
+	tenant := authz.WithOwner(ctx, authz.Owner{Name: "ann", Confined: true, Tenant: true,
 		MaxBytes: 1000})
 	testkit.Must(t, r.put(ctx, "a", "shared"))
 	testkit.Must(t, r.put(tenant, "a", "own"))
@@ -273,12 +274,12 @@ func TestTenantsAndQuotas(t *testing.T) {
 		t.Error("a tenant exceeds its quota")
 	}
 	testkit.Must(t, r.put(tenant, "b", "fits"))
-	limited := consensus.WithOwner(ctx, consensus.Owner{Name: "bob", MaxBytes: 1000})
+	limited := authz.WithOwner(ctx, authz.Owner{Name: "bob", MaxBytes: 1000})
 	if err := r.put(limited, "c", "small"); !strings.Contains(fmt.Sprint(err), "over quota") {
 		t.Errorf("an account with a quota enlarges the shared files: %v", err)
 	}
 	testkit.Must(t, r.put(tenant, "c", "removed above the quota"))
-	lowered := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Tenant: true,
+	lowered := authz.WithOwner(ctx, authz.Owner{Name: "ann", Confined: true, Tenant: true,
 		MaxBytes: 1})
 	root, end, err := r.Begin(lowered)
 	testkit.Must(t, err)
@@ -286,7 +287,7 @@ func TestTenantsAndQuotas(t *testing.T) {
 	r.expect(ctx, "a")
 	r.expect(tenant, "a b")
 
-	if n, err := r.HandOver(ctx, "ann", consensus.Owner{}); n != 2 || err != nil {
+	if n, err := r.HandOver(ctx, "ann", authz.Owner{}); n != 2 || err != nil {
 		t.Errorf("handed over %d entries, %v, want 2", n, err)
 	}
 	r.expect(ctx, "a a-2 b")
@@ -297,7 +298,7 @@ func TestTenantsAndQuotas(t *testing.T) {
 func TestAcceptStoresOrRefuses(t *testing.T) {
 	r := newRig(t)
 	remote := leaf("remote")
-	testkit.Must(t, r.another().blocks.Put(consensus.AsOperator(t.Context()), remote))
+	testkit.Must(t, r.another().blocks.Put(authz.AsOperator(t.Context()), remote))
 	for content, c := range map[string]struct {
 		item holdItem
 		ok   bool
@@ -311,7 +312,7 @@ func TestAcceptStoresOrRefuses(t *testing.T) {
 		c.item.appendTo(&list)
 		w := httptest.NewRecorder()
 		r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, HoldPath+"?base=0", &list))
-		has, _ := r.blocks.Has(consensus.AsOperator(t.Context()), c.item.cid)
+		has, _ := r.blocks.Has(authz.AsOperator(t.Context()), c.item.cid)
 		if (w.Code == http.StatusNoContent) != c.ok || has != c.ok || c.ok && !r.spares(content) {
 			t.Errorf("%s block: status %d, stored %t: %s", content, w.Code, has, w.Body)
 		}
@@ -320,7 +321,7 @@ func TestAcceptStoresOrRefuses(t *testing.T) {
 
 // Earlier releases marked the root while a peer had unflushed changes.
 func TestRootOfAnEarlierRelease(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	testkit.Must(t, r.put(ctx, "a", "one"))
 	root, err := r.Root()
 	testkit.Must(t, err)

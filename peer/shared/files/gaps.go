@@ -10,7 +10,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -161,7 +161,7 @@ func (s *fileSystem) fillGaps(ctx context.Context) error {
 // ReplicateTree copies the blocks of the trees with this root to a majority, as a change does. It
 // is for blocks that arrive after their tree.
 func (f *Files) ReplicateTree(ctx context.Context, root cid.Cid) error {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return err
 	}
 	var err error

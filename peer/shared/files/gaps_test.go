@@ -16,7 +16,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
@@ -50,7 +50,7 @@ func TestLateBlocksAreFetched(t *testing.T) {
 		"below a later change": {early: 1, change: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, ctx := newRig(t), consensus.AsOperator(t.Context())
+			r, ctx := newRig(t), authz.AsOperator(t.Context())
 			follower, inner := r.another(), folderOf(t, "file", leaf("late"))
 			nodes := []ipld.Node{folderOf(t, "folder", inner), inner, leaf("late")}
 			testkit.Must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes[:row.early]))
@@ -82,17 +82,17 @@ func TestLateBlocksAreFetched(t *testing.T) {
 }
 
 func TestLostTreeIsReplaced(t *testing.T) {
-	for name, owner := range map[string]consensus.Owner{
+	for name, owner := range map[string]authz.Owner{
 		"operator": {},
 		"tenant":   {Name: "bob", Confined: true, Tenant: true, MaxBytes: 1000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, ctx := newRig(t), consensus.WithOwner(t.Context(), owner)
+			r, ctx := newRig(t), authz.WithOwner(t.Context(), owner)
 			lost, large := folderOf(t, "lost", leaf("lost")), leaf(strings.Repeat("x", 1000))
 			saved, tooLarge := folderOf(t, "saved", leaf("saved")), folderOf(t, "large", large)
 			testkit.Must(t, dags.LocalDAG(r.blocks).AddMany(ctx,
 				[]ipld.Node{saved, leaf("saved"), tooLarge, large}))
-			r.restore(consensus.AsOperator(ctx), owner.Name, lost.Cid())
+			r.restore(authz.AsOperator(ctx), owner.Name, lost.Cid())
 			if owner.MaxBytes == 0 { // each row waits for the lost root only once
 				if _, _, err := r.Begin(ctx); !strings.Contains(fmt.Sprint(err), "files/chroot") {
 					t.Errorf("a change of the lost tree names no remedy: %v", err)
@@ -123,7 +123,7 @@ func TestLostTreeIsReplaced(t *testing.T) {
 
 // A peer that has lost its blocks does not confirm the files until it has fetched them again.
 func TestLostBlocksAreGaps(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	follower := r.another()
 	testkit.Must(t, r.put(ctx, "file", "content"))
 	testkit.Must(t, follower.followAll(ctx))
@@ -149,7 +149,7 @@ func TestLostBlocksAreGaps(t *testing.T) {
 
 // A tree with a gap is whole only if every live member has reported the block missing.
 func TestGapNeedsTheRepliesOfLiveMembers(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	follower := r.another()
 	r.restore(ctx, "", folderOf(t, "lost", leaf("lost")).Cid())
 	testkit.Must(t, follower.followAll(ctx))

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -49,8 +49,8 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 			own.held.protectList(0, []cid.Cid{leaf(name).Cid()})()
 		}},
 	} {
-		ctx := consensus.WithOwner(t.Context(),
-			consensus.Owner{Name: test.tenant, Confined: test.tenant != "", Tenant: test.tenant != ""})
+		ctx := authz.WithOwner(t.Context(),
+			authz.Owner{Name: test.tenant, Confined: test.tenant != "", Tenant: test.tenant != ""})
 		test.run(ctx, name)
 		if r.spares(name) {
 			t.Errorf("a removed file that was %s is still protected", name)
@@ -77,7 +77,7 @@ func TestFailedChangesAreNotProtected(t *testing.T) {
 		"an upload":        {upload, Changed, false},
 		"a write in doubt": {r.put, Held, true},
 	} {
-		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Tenant: true})
+		ctx := authz.WithOwner(t.Context(), authz.Owner{Name: name, Confined: true, Tenant: true})
 		r.opts.OnStep = nil
 		testkit.Must(t, r.put(ctx, "earlier", "before "+name))
 		r.opts.OnStep = func(_ context.Context, step Step) error {

@@ -13,12 +13,13 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // HandOver moves the entries of an account's own root into the root that another account uses, and
 // counts them. A name that is taken gets a numeric suffix. The shared tree is not handed over.
-func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+func (f *Files) HandOver(ctx context.Context, from string, to authz.Owner) (int, error) {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
 	if from == "" {
@@ -31,7 +32,7 @@ func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (
 		if err != nil || base.Root == empty {
 			return 0, err
 		}
-		moved, err := f.receive(consensus.WithOwner(ctx, to), base.Root)
+		moved, err := f.receive(authz.WithOwner(ctx, to), base.Root)
 		if err == nil {
 			_, err = giver.publish(ctx, base, empty)
 		}

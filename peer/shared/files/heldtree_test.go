@@ -8,18 +8,18 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 func TestHeldIsRemembered(t *testing.T) {
 	store := datastore.NewMapDatastore()
 	want := map[string]tree{"": {named(t, "root"), 7}, idOf("oidc a/../b"): {named(t, "own"), 9}}
 	for id, tree := range want {
-		if err := newHeldTree(store, id).set(consensus.AsOperator(t.Context()), tree); err != nil {
+		if err := newHeldTree(store, id).set(authz.AsOperator(t.Context()), tree); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := loadHeld(consensus.AsOperator(t.Context()), store); err != nil || !maps.EqualFunc(
+	if got, err := loadHeld(authz.AsOperator(t.Context()), store); err != nil || !maps.EqualFunc(
 		got, want, func(r heldRecord, t tree) bool { return r == heldRecord{tree: t} }) {
 		t.Errorf("loaded %v, %v, want %v", got, err, want)
 	}
@@ -36,7 +36,7 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 		revision uint64
 		want     []cid.Cid
 	}{{3, []cid.Cid{a, b}}, {5, []cid.Cid{b}}, {6, nil}} {
-		if err := h.set(consensus.AsOperator(t.Context()),
+		if err := h.set(authz.AsOperator(t.Context()),
 			tree{named(t, "root"), c.revision}); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func TestPartialTree(t *testing.T) {
 	if _, single := h.protected(); !slices.Contains(single, local) || !h.covers(5) || h.covers(6) {
 		t.Errorf("spared: %v; covers 5: %t, and 6: %t", single, h.covers(5), h.covers(6))
 	}
-	if err := h.set(consensus.AsOperator(t.Context()), tree{named(t, "next"), 5}); err != nil {
+	if err := h.set(authz.AsOperator(t.Context()), tree{named(t, "next"), 5}); err != nil {
 		t.Fatal(err)
 	}
 	if _, single := h.protected(); len(single) > 0 || h.isPartial() {

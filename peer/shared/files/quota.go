@@ -8,14 +8,14 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
 // checkMayGrow returns an error if the owner of ctx may not enlarge its files at all. The shared
 // files count against no quota, so an owner with a quota can only rearrange or shrink them.
 func checkMayGrow(ctx context.Context) error {
-	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && a.FilesAccount() == "" {
+	if a := authz.OwnerOf(ctx); a.MaxBytes > 0 && a.FilesAccount() == "" {
 		return httperr.Refusal(http.StatusInsufficientStorage, fmt.Errorf("over quota: your account is "+
 			"limited to %d bytes (max_bytes), so it may not enlarge the shared files, which count against "+
 			"no quota", a.MaxBytes))
@@ -26,7 +26,7 @@ func checkMayGrow(ctx context.Context) error {
 // checkGrowth refuses an operation that has made the files larger than its owner is allowed. A
 // tenant's files and pins together must fit its quota.
 func (s *fileSystem) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) error {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	if who.MaxBytes == 0 {
 		return nil
 	}

@@ -6,12 +6,12 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestViewHasOneReaderAtATime(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	read := func() (*mfs.Root, func()) {
 		root, release, err := r.Read(ctx, false)
 		testkit.Must(t, err)
@@ -48,7 +48,7 @@ func TestViewHasOneReaderAtATime(t *testing.T) {
 }
 
 func TestIdleViewsAreBounded(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	for whole, want := range map[bool]int{false: maxIdleViews, true: 1} {
 		var releases []func()
 		for range 2 * maxIdleViews {
@@ -68,13 +68,13 @@ func TestIdleViewsAreBounded(t *testing.T) {
 // A cancelled reader may wait for a block, so its view is closed and replaced.
 func TestCancelledReaderRetiresItsView(t *testing.T) {
 	r := newRig(t)
-	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 	defer cancel()
 	old, release, err := r.Read(ctx, false)
 	testkit.Must(t, err)
 	cancel()
 	release()
-	next, releaseNext, err := r.Read(consensus.AsOperator(t.Context()), false)
+	next, releaseNext, err := r.Read(authz.AsOperator(t.Context()), false)
 	testkit.Must(t, err)
 	defer releaseNext()
 	if next == old {

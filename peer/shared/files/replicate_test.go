@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -21,7 +21,7 @@ import (
 
 // A change of any size reaches a member, in lists that it accepts.
 func TestLargeChangeHasSeveralLists(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	member, contents := r.another(), []string{"one", "two", "three"}
 	var cids []cid.Cid
 	for _, content := range contents {
@@ -56,7 +56,7 @@ func (h *toHandler) RoundTrip(r *http.Request) (*http.Response, error) {
 // All other changes wait for a change, even those that would free space. So it asks a full member
 // once. An upload that fails with it names the cause.
 func TestFullMemberIsAskedOnce(t *testing.T) {
-	r, ctx := newRig(t), consensus.AsOperator(t.Context())
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
 	member, s := r.another(), r.system("")
 	pins, err := ipfs.NewLocalPins(member.opts.Node, reach.Networks(nil))
 	testkit.Must(t, err)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -41,10 +42,10 @@ func idOf(account string) string {
 
 // systemOf returns the system that the owner of ctx uses.
 func (f *Files) systemOf(ctx context.Context) (*fileSystem, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("open the files: %w", err)
 	}
-	return f.system(idOf(consensus.OwnerOf(ctx).FilesAccount())), nil
+	return f.system(idOf(authz.OwnerOf(ctx).FilesAccount())), nil
 }
 
 func (f *Files) system(id string) *fileSystem {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ipfs/boxo/namesys"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // A record lasts as long as the members' clocks say, on a peer with a wrong clock too.
@@ -21,7 +21,7 @@ func TestRecordsEndByTheClusterClock(t *testing.T) {
 			n := newNames(t, s)
 			key, name := newKey(t)
 			value := newPath(t, "value")
-			if err := n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
+			if err := n.Node().Namesys.Publish(authz.AsOperator(t.Context()), key, value,
 				namesys.PublishWithEOL(time.Now().Add(time.Hour))); err != nil {
 				t.Fatal(err)
 			}
@@ -31,12 +31,12 @@ func TestRecordsEndByTheClusterClock(t *testing.T) {
 			}
 			wantResolved(t, n, name.AsPath(), value)
 			// It keeps records of foreign keys.
-			if err := n.republish(consensus.AsOperator(t.Context())); err != nil {
+			if err := n.republish(authz.AsOperator(t.Context())); err != nil {
 				t.Fatal(err)
 			}
 			wantResolved(t, n, name.AsPath(), value)
 			passed = 2 * time.Hour
-			if rec, _, err := n.find(consensus.AsOperator(t.Context()), name); err != nil || rec != nil {
+			if rec, _, err := n.find(authz.AsOperator(t.Context()), name); err != nil || rec != nil {
 				t.Errorf("after its end the cluster still has the record (%v)", err)
 			}
 		})

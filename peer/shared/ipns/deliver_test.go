@@ -17,7 +17,7 @@ import (
 	dhtpb "github.com/libp2p/go-libp2p-kad-dht/pb"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -90,7 +90,7 @@ func nodeInDHT(t *testing.T, at *externalNode) *core.IpfsNode {
 
 // publishEveryWay publishes one name in each way, and returns the places of their records.
 func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
-	ctx, to := consensus.AsOperator(t.Context()), newPath(t, "content")
+	ctx, to := authz.AsOperator(t.Context()), newPath(t, "content")
 	record := func(key keys.Key) []byte {
 		raw, err := sign(key.Private, to, 3, time.Now().Add(time.Hour), time.Minute)
 		testkit.Must(t, err)
@@ -132,7 +132,7 @@ func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
 // Records are retried until an outside node has stored them, whichever peer has published them.
 func TestDeliveryAfterAnOutage(t *testing.T) {
 	s := newState(t)
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	outside := newExternalNode(t)
 	leader, member := namesOn(t, s, nodeInDHT(t, outside)), newNames(t, s)
 	unpublished := func(what string, want int) {
@@ -181,7 +181,7 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 // publisher is not retried.
 func TestDeliveriesThatEnd(t *testing.T) {
 	s := newState(t)
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	n, outside := newNames(t, s), newExternalNode(t)
 	key, name := newKey(t)
 	testkit.Must(t, n.Node().Namesys.Publish(ctx, key, newPath(t, "here")))

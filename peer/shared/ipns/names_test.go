@@ -15,13 +15,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
 // wantResolved checks where a path leads, with and without the cache of the node's name system.
 func wantResolved(t testing.TB, s *Service, from, to path.Path) {
 	t.Helper()
-	got, err := s.Node().Namesys.Resolve(consensus.AsOperator(t.Context()), from)
+	got, err := s.Node().Namesys.Resolve(authz.AsOperator(t.Context()), from)
 	if err != nil || got.Path.String() != to.String() {
 		t.Errorf("%s leads to %v, %v, want %s", from, got.Path, err, to)
 	}
@@ -35,7 +36,7 @@ func TestPublishFromTwoPeers(t *testing.T) {
 	key, name := newKey(t)
 	for i := range 20 {
 		value := newPath(t, fmt.Sprint("value ", i))
-		if err := peers[i%2].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
+		if err := peers[i%2].Node().Namesys.Publish(authz.AsOperator(t.Context()), key, value,
 			namesys.PublishWithTTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +47,7 @@ func TestPublishFromTwoPeers(t *testing.T) {
 			wantResolved(t, p, name.AsPath(), value)
 		}
 	}
-	err := peers[0].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, newPath(t, "old"),
+	err := peers[0].Node().Namesys.Publish(authz.AsOperator(t.Context()), key, newPath(t, "old"),
 		namesys.PublishWithSequence(3))
 	if !errors.Is(err, namesys.ErrInvalidSequence) {
 		t.Errorf("a number that is too low: %v", err)
@@ -63,7 +64,7 @@ func TestPublishAtOnce(t *testing.T) {
 	for i := range n {
 		value := newPath(t, fmt.Sprint("value ", i))
 		publishing.Go(func() {
-			if err := peers[i%2].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key,
+			if err := peers[i%2].Node().Namesys.Publish(authz.AsOperator(t.Context()), key,
 				value); err != nil {
 				t.Error(err)
 			}
@@ -83,10 +84,10 @@ func TestResolveStepByStep(t *testing.T) {
 	first, firstName := newKey(t)
 	second, secondName := newKey(t)
 	value := newPath(t, "content")
-	if err := names.Publish(consensus.AsOperator(t.Context()), first, value); err != nil {
+	if err := names.Publish(authz.AsOperator(t.Context()), first, value); err != nil {
 		t.Fatal(err)
 	}
-	if err := names.Publish(consensus.AsOperator(t.Context()), second,
+	if err := names.Publish(authz.AsOperator(t.Context()), second,
 		pathOf(t, firstName, "a")); err != nil {
 		t.Fatal(err)
 	}
@@ -96,17 +97,17 @@ func TestResolveStepByStep(t *testing.T) {
 	}
 	wantResolved(t, n, pathOf(t, secondName, "b"), whole)
 	wantResolved(t, n, whole, whole)
-	got, err := names.Resolve(consensus.AsOperator(t.Context()), pathOf(t, secondName, "b"),
+	got, err := names.Resolve(authz.AsOperator(t.Context()), pathOf(t, secondName, "b"),
 		namesys.ResolveWithDepth(1))
 	if !errors.Is(err, namesys.ErrResolveRecursion) || got.Path.String() != pathOf(t, firstName, "a",
 		"b").String() {
 		t.Errorf("one step leads to %v, %v", got.Path, err)
 	}
-	if err := names.Publish(consensus.AsOperator(t.Context()), first,
+	if err := names.Publish(authz.AsOperator(t.Context()), first,
 		secondName.AsPath()); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := names.Resolve(consensus.AsOperator(t.Context()),
+	if got, err := names.Resolve(authz.AsOperator(t.Context()),
 		firstName.AsPath()); !errors.Is(err,
 		namesys.ErrResolveRecursion) {
 		t.Errorf("a circle leads to %v, %v", got.Path, err)
@@ -126,7 +127,7 @@ func TestDomainLeadsToName(t *testing.T) {
 	peers := []*Service{newNames(t, s), newNames(t, s)}
 	for i := range 4 {
 		value := newPath(t, fmt.Sprint("value ", i))
-		if err := peers[i%2].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
+		if err := peers[i%2].Node().Namesys.Publish(authz.AsOperator(t.Context()), key, value,
 			namesys.PublishWithTTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
@@ -148,13 +149,13 @@ func TestChainHasItsShortestTTL(t *testing.T) {
 		p := newPath(t, "content")
 		for _, ttl := range ttls {
 			key, next := newKey(t)
-			if err := names.Publish(consensus.AsOperator(t.Context()), key, p,
+			if err := names.Publish(authz.AsOperator(t.Context()), key, p,
 				namesys.PublishWithTTL(ttl)); err != nil {
 				t.Fatal(err)
 			}
 			p = next.AsPath()
 		}
-		if got, err := names.Resolve(consensus.AsOperator(t.Context()),
+		if got, err := names.Resolve(authz.AsOperator(t.Context()),
 			p); err != nil || got.TTL != max(slices.Min(ttls), zeroTTL) {
 			t.Errorf("%s: the TTL is %s, %v; want the shortest of %v", name, got.TTL, err, ttls)
 		}
@@ -177,21 +178,21 @@ func TestResolveWithoutLeader(t *testing.T) {
 	s := newState(t)
 	key, name := newKey(t)
 	value := newPath(t, "content")
-	if err := newNames(t, s).Node().Namesys.Publish(consensus.AsOperator(t.Context()), key,
+	if err := newNames(t, s).Node().Namesys.Publish(authz.AsOperator(t.Context()), key,
 		value); err != nil {
 		t.Fatal(err)
 	}
 	names := newNames(t, shared{leaderless{s.LeasedState}, s.keys, s.now}).Node().Namesys
-	if got, err := names.Resolve(consensus.AsOperator(t.Context()), name.AsPath()); !errors.Is(err,
+	if got, err := names.Resolve(authz.AsOperator(t.Context()), name.AsPath()); !errors.Is(err,
 		consensus.ErrNoLeader) {
 		t.Errorf("without a leader the name leads to %v, %v", got.Path, err)
 	}
-	got, err := names.Resolve(consensus.WithStale(consensus.AsOperator(t.Context())), name.AsPath())
+	got, err := names.Resolve(consensus.WithStale(authz.AsOperator(t.Context())), name.AsPath())
 	if err != nil || got.Path.String() != value.String() {
 		t.Errorf("what may be old leads to %v, %v", got.Path, err)
 	}
 	_, stranger := newKey(t)
-	if _, err := names.Resolve(consensus.AsOperator(t.Context()), stranger.AsPath()); errors.Is(err,
+	if _, err := names.Resolve(authz.AsOperator(t.Context()), stranger.AsPath()); errors.Is(err,
 		consensus.ErrNoLeader) || err == nil {
 		t.Errorf("the name of a stranger: %v", err)
 	}
@@ -217,17 +218,17 @@ func TestPutRecord(t *testing.T) {
 	routingKey := string(name.RoutingKey())
 	for _, put := range []struct{ record, want int }{{1, 1}, {0, 1}, {2, 2}} {
 		// The node is offline, so its network part fails.
-		_ = a.Node().Routing.PutValue(consensus.AsOperator(t.Context()), routingKey, records[put.record])
-		got, err := b.Node().Routing.GetValue(consensus.AsOperator(t.Context()), routingKey)
+		_ = a.Node().Routing.PutValue(authz.AsOperator(t.Context()), routingKey, records[put.record])
+		got, err := b.Node().Routing.GetValue(authz.AsOperator(t.Context()), routingKey)
 		if err != nil || string(got) != string(records[put.want]) {
 			t.Errorf("after record %d there is not record %d: %v", put.record, put.want, err)
 		}
 		wantResolved(t, newNames(t, s), name.AsPath(), newPath(t, fmt.Sprint(put.want)))
 	}
 	_, other := newKey(t)
-	_ = a.Node().Routing.PutValue(consensus.AsOperator(t.Context()), string(other.RoutingKey()),
+	_ = a.Node().Routing.PutValue(authz.AsOperator(t.Context()), string(other.RoutingKey()),
 		records[2])
-	if _, err := b.Node().Routing.GetValue(consensus.AsOperator(t.Context()),
+	if _, err := b.Node().Routing.GetValue(authz.AsOperator(t.Context()),
 		string(other.RoutingKey())); err == nil {
 		t.Error("a record is taken for a name that it is not signed for")
 	}
@@ -235,7 +236,7 @@ func TestPutRecord(t *testing.T) {
 		t.Error("a record that was put counts as published")
 	}
 	// The publication with the same key continues the sequence number.
-	if err := b.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key,
+	if err := b.Node().Namesys.Publish(authz.AsOperator(t.Context()), key,
 		newPath(t, "3")); err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +263,7 @@ func TestPublicNodeStoresNothing(t *testing.T) {
 		want    int
 	}{{n.PublicNode().Routing, 0}, {n.Node().Routing, 1}} {
 		// The node is offline, so its network part fails.
-		_ = to.routing.PutValue(consensus.AsOperator(t.Context()), string(name.RoutingKey()), raw)
+		_ = to.routing.PutValue(authz.AsOperator(t.Context()), string(name.RoutingKey()), raw)
 		if values, err := s.Values(t.Context(), storedPrefix); err != nil || len(values) != to.want {
 			t.Errorf("%d records are stored, %v, want %d", len(values), err, to.want)
 		}

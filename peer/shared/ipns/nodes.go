@@ -7,7 +7,7 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -43,7 +43,7 @@ func (s *Service) MeansSelf(ctx context.Context, key string) bool {
 	if err != nil {
 		return false
 	}
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	if who.Tenant && who.Name != "" || !s.isNode(ctx, name) {
 		return false
 	}

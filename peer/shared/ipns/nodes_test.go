@@ -8,11 +8,11 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 func TestNodeIDsAreAliasesOfSelf(t *testing.T) {
-	ctx, s := consensus.AsOperator(t.Context()), newState(t)
+	ctx, s := authz.AsOperator(t.Context()), newState(t)
 	n := newNames(t, s)
 	ownKey, imported := newKey(t)
 	_, node := newKey(t)
@@ -32,7 +32,7 @@ func TestNodeIDsAreAliasesOfSelf(t *testing.T) {
 			t.Errorf("MeansSelf(%s) = %t", key, got)
 		}
 	}
-	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "tenant", Tenant: true})
+	tenant := authz.WithOwner(ctx, authz.Owner{Name: "tenant", Tenant: true})
 	if n.MeansSelf(tenant, node.String()) {
 		t.Error("a node's ID means the self of a tenant")
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -15,7 +15,7 @@ import (
 
 // as returns a context for a confined user.
 func as(ctx context.Context, name string) context.Context {
-	return consensus.WithOwner(ctx, consensus.Owner{Name: "user " + name, Confined: true})
+	return authz.WithOwner(ctx, authz.Owner{Name: "user " + name, Confined: true})
 }
 
 // A name belongs to the user who made its key, or else to its first publisher. Names of an earlier
@@ -34,8 +34,8 @@ func TestNamesHaveOwners(t *testing.T) {
 		}
 		return key
 	}
-	ann, bob, admin := as(consensus.AsOperator(t.Context()), "ann"),
-		as(consensus.AsOperator(t.Context()), "bob"), consensus.AsOperator(t.Context())
+	ann, bob, admin := as(authz.AsOperator(t.Context()), "ann"),
+		as(authz.AsOperator(t.Context()), "bob"), authz.AsOperator(t.Context())
 	first, _ := newKey(t)
 	old, oldName := newKey(t)
 	if err := n.Node().Namesys.Publish(admin, old, newPath(t, "old")); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/boxo/namesys"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -40,7 +40,7 @@ func always() bool { return true }
 // serve runs the leader task of a peer until the test ends.
 func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(context.Background()))
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
 	go func() { done <- leadertask.Serve(ctx, fakeLeadership{s, leads}, logger, n.RepublishTask()) }()
@@ -66,13 +66,13 @@ func TestLeaderPublishesAnew(t *testing.T) {
 	leads := func(n int32) func() bool { return func() bool { return leader.Load() == n } }
 	peers := []*Service{newNames(t, s).quick(time.Hour),
 		newNames(t, s).quick(2 * time.Hour)}
-	ring, err := s.keys.Open(consensus.AsOperator(t.Context()))
+	ring, err := s.keys.Open(authz.AsOperator(t.Context()))
 	testkit.Must(t, err)
 	named, name := newKey(t)
 	testkit.Must(t, ring.Put("name", named))
 	value := newPath(t, "content")
 	for _, key := range []crypto.PrivKey{ring.Self, named} {
-		err := peers[0].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
+		err := peers[0].Node().Namesys.Publish(authz.AsOperator(t.Context()), key, value,
 			namesys.PublishWithEOL(time.Now().Add(time.Minute)),
 			namesys.PublishWithTTL(7*time.Second), namesys.PublishWithSequence(4))
 		testkit.Must(t, err)
@@ -103,14 +103,14 @@ func TestLeaderPublishesAnew(t *testing.T) {
 func TestPublishBetweenRenewals(t *testing.T) {
 	s := newState(t)
 	n := newNames(t, s).quick(time.Hour)
-	ring, err := s.keys.Open(consensus.AsOperator(t.Context()))
+	ring, err := s.keys.Open(authz.AsOperator(t.Context()))
 	testkit.Must(t, err)
 	key, name := newKey(t)
 	testkit.Must(t, ring.Put("name", key))
 	serve(t, s, n, always)
 	for i := range 50 {
 		value := newPath(t, string(rune('a'+i)))
-		testkit.Must(t, n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value))
+		testkit.Must(t, n.Node().Namesys.Publish(authz.AsOperator(t.Context()), key, value))
 		wantResolved(t, n, name.AsPath(), value)
 		if got := sequence(t, s.record(t, name)); got != uint64(i) {
 			t.Fatalf("publication %d has the number %d", i, got)
@@ -124,7 +124,7 @@ func TestRecordWithoutKeyEnds(t *testing.T) {
 	s := newState(t)
 	n := newNames(t, s).quick(time.Hour)
 	key, name := newKey(t)
-	if err := n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, newPath(t, "content"),
+	if err := n.Node().Namesys.Publish(authz.AsOperator(t.Context()), key, newPath(t, "content"),
 		namesys.PublishWithEOL(time.Now().Add(3*time.Second))); err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestRecordWithoutKeyEnds(t *testing.T) {
 func TestRepublishPassesAnUnreadableKey(t *testing.T) {
 	s := newState(t)
 	n := newNames(t, s).quick(time.Hour)
-	ctx := consensus.AsOperator(t.Context())
+	ctx := authz.AsOperator(t.Context())
 	ring, err := s.keys.Open(ctx)
 	testkit.Must(t, err)
 	intact, intactName := newKey(t)

@@ -13,7 +13,7 @@ import (
 	irouting "github.com/ipfs/kubo/routing"
 	"github.com/libp2p/go-libp2p/core/routing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
@@ -37,7 +37,7 @@ func (n *oneRecord) SearchValue(context.Context, string, ...routing.Option) (<-c
 // A stored record outdates every cached result for its name, on another peer too. The network is
 // still searched for a newer record, once for each stored one.
 func TestStoredRecordOutdatesCachedResults(t *testing.T) {
-	ctx, s := consensus.AsOperator(t.Context()), newState(t)
+	ctx, s := authz.AsOperator(t.Context()), newState(t)
 	key, name := newKey(t)
 	version := func(n uint64) path.Path { return newPath(t, fmt.Sprint("version ", n)) }
 	record := func(n uint64) []byte {
@@ -77,7 +77,7 @@ func TestStoredRecordOutdatesCachedResults(t *testing.T) {
 
 // A TTL of 0 differs from an unknown one, however the record has arrived. Republishing keeps it.
 func TestZeroTTLIsKnown(t *testing.T) {
-	ctx, s := consensus.AsOperator(t.Context()), newState(t)
+	ctx, s := authz.AsOperator(t.Context()), newState(t)
 	first, published := newKey(t)
 	second, stored := newKey(t)
 	value := newPath(t, "content")

@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -18,7 +18,7 @@ import (
 // has never been used to publish and was not itself adopted. A dry run stores nothing.
 func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
 	dry bool) (keyName string, known bool, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return "", false, err
 	}
 	key, err := keyOf(name, private)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
@@ -13,22 +13,22 @@ import (
 func TestAdopt(t *testing.T) {
 	k := newKeys(t, lone.Open(t, t.TempDir()))
 	blog, self := put(t, k.open(t), "blog"), testkit.Key(t)
-	if keyName, known, err := k.Adopt(consensus.AsOperator(t.Context()), "blog", blog,
+	if keyName, known, err := k.Adopt(authz.AsOperator(t.Context()), "blog", blog,
 		false); keyName != "blog" || !known {
 		t.Errorf("the same key: got %q, known %t, %v", keyName, known, err)
 	}
-	if _, known, err := k.Adopt(consensus.AsOperator(t.Context()), "dry", testkit.Key(t),
+	if _, known, err := k.Adopt(authz.AsOperator(t.Context()), "dry", testkit.Key(t),
 		true); known || err != nil {
 		t.Errorf("dry run: known %t, %v", known, err)
 	}
 	wantNames(t, k.open(t), "blog")
 
-	if _, _, err := k.Adopt(consensus.AsOperator(t.Context()), "self", self, false); err != nil {
+	if _, _, err := k.Adopt(authz.AsOperator(t.Context()), "self", self, false); err != nil {
 		t.Fatal(err)
 	}
 	for _, taken := range []string{"blog", "self"} {
 		other := testkit.Key(t)
-		keyName, known, err := k.Adopt(consensus.AsOperator(t.Context()), taken, other, false)
+		keyName, known, err := k.Adopt(authz.AsOperator(t.Context()), taken, other, false)
 		if err != nil || known || !strings.HasPrefix(keyName, taken+"-") {
 			t.Fatalf("another key called %s: got %q, known %t, %v", taken, keyName, known, err)
 		}

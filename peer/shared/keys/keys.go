@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -61,7 +62,7 @@ type Keyring struct {
 //
 // The errors are those of consensus.Barrier and consensus.Commit.
 func (k *Keys) Open(ctx context.Context) (Keyring, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return Keyring{}, fmt.Errorf("read the keys of the cluster: %w", err)
 	}
 	if err := k.values.Barrier(ctx); err != nil {
@@ -89,7 +90,7 @@ func (k *Keys) self(ctx context.Context, path string) (crypto.PrivKey, error) {
 		if path != selfPath { // the cluster's self belongs to its first publisher
 			ops = append(ops, k.setOwnerOp(ctx, r.Value.Name))
 		}
-		err = k.commit(consensus.AsSideEffect(ctx), ops...)
+		err = k.commit(authz.AsSideEffect(ctx), ops...)
 		if !errors.Is(err, consensus.ErrConflict) { // on a conflict another peer created it
 			return r.Value.Private, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
@@ -29,7 +30,7 @@ func newKeys(t testing.TB, values records.State) *Keys {
 
 func (k *Keys) open(t testing.TB) Keyring {
 	t.Helper()
-	ring, err := k.Open(consensus.AsOperator(t.Context()))
+	ring, err := k.Open(authz.AsOperator(t.Context()))
 	testkit.Must(t, err)
 	return ring
 }
@@ -93,7 +94,7 @@ func TestSelfIsMadeOnce(t *testing.T) {
 	var asking sync.WaitGroup
 	for i := range selves {
 		asking.Go(func() {
-			ring, err := newKeys(t, values).Open(consensus.AsOperator(t.Context()))
+			ring, err := newKeys(t, values).Open(authz.AsOperator(t.Context()))
 			if err != nil {
 				t.Error(err)
 			}
@@ -242,8 +243,8 @@ func TestRenameMeetsAnother(t *testing.T) {
 func TestKeysHaveOwners(t *testing.T) {
 	keys := newKeys(t, lone.Open(t, t.TempDir()))
 	as := func(name string) Keyring {
-		ring, err := keys.Open(consensus.WithOwner(t.Context(),
-			consensus.Owner{Name: name, Confined: name != ""}))
+		ring, err := keys.Open(authz.WithOwner(t.Context(),
+			authz.Owner{Name: name, Confined: name != ""}))
 		testkit.Must(t, err)
 		return ring
 	}
@@ -256,7 +257,7 @@ func TestKeysHaveOwners(t *testing.T) {
 		"bob renames ann's":    rename(as("user bob").ForRename(), "blog", "mine", false),
 		"bob replaces ann's":   rename(as("user bob").ForRename(), "bob", "blog", true),
 		"one without a name": as("").Keystore.(view).with(
-			consensus.Owner{Confined: true}).Delete("blog"),
+			authz.Owner{Confined: true}).Delete("blog"),
 	} {
 		if !errors.As(err, new(*NotOwnerError)) {
 			t.Errorf("%s: %v", what, err)
@@ -286,4 +287,4 @@ func TestKeysHaveOwners(t *testing.T) {
 	}
 }
 
-func (v view) with(o consensus.Owner) view { return view{consensus.WithOwner(v.ctx, o), v.keys} }
+func (v view) with(o authz.Owner) view { return view{authz.WithOwner(v.ctx, o), v.keys} }

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -139,7 +140,7 @@ func (v view) List() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	who := consensus.OwnerOf(v.ctx)
+	who := authz.OwnerOf(v.ctx)
 	names := make([]string, 0, len(values))
 	for _, value := range values {
 		stored := strings.TrimPrefix(value.Key, keyPrefix)

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -82,7 +83,7 @@ func (k *Keys) ByID(ctx context.Context, id ipns.Name) (Key, error) {
 
 // Find is ByName, but prefers a tenant's own keys.
 func (k *Keys) Find(ctx context.Context, keyName string) (Key, error) {
-	key, err := k.ByName(ctx, prefixOf(consensus.OwnerOf(ctx).Name)+keyName)
+	key, err := k.ByName(ctx, prefixOf(authz.OwnerOf(ctx).Name)+keyName)
 	if err != nil || key.Private != nil {
 		return key, err
 	}
@@ -91,7 +92,7 @@ func (k *Keys) Find(ctx context.Context, keyName string) (Key, error) {
 
 // LocalName returns the name by which the owner of ctx finds the key.
 func (k Key) LocalName(ctx context.Context) string {
-	return strings.TrimPrefix(k.KeyName, prefixOf(consensus.OwnerOf(ctx).Name))
+	return strings.TrimPrefix(k.KeyName, prefixOf(authz.OwnerOf(ctx).Name))
 }
 
 // IsSelf reports whether the key is called self, by the cluster or by a tenant.

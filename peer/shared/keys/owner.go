@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -44,7 +45,7 @@ func (e *NotOwnerError) Error() string {
 // HTTPStatus is the status of the response.
 func (*NotOwnerError) HTTPStatus() int { return http.StatusForbidden }
 
-// Owner returns the owner of a name, for [consensus.Owner.May], from this peer's applied state.
+// Owner returns the owner of a name, for [authz.Owner.May], from this peer's applied state.
 func (k *Keys) Owner(ctx context.Context, name ipns.Name) (records.Record[string], error) {
 	owner, err := k.owners.Get(consensus.WithStale(ctx), name.Peer().String())
 	if err != nil {
@@ -58,7 +59,7 @@ func (k *Keys) Owner(ctx context.Context, name ipns.Name) (records.Record[string
 // of ctx its owner. The error is a *NotOwnerError.
 func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 	published bool) (claim []pinset.Op, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	owner, err := k.Owner(ctx, name)
@@ -73,12 +74,12 @@ func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 
 // check returns an error if the owner of ctx may not change a name that belongs to owner.
 func (k *Keys) check(ctx context.Context, owner string) error {
-	if consensus.OwnerOf(ctx).May(consensus.Change, consensus.KindKey, owner) {
+	if authz.OwnerOf(ctx).May(authz.Change, authz.KindKey, owner) {
 		return nil
 	}
 	// Tenants do not learn the names of other accounts.
 	named, ok := k.values.(interface{ AccountName(id string) string })
-	if !ok || consensus.OwnerOf(ctx).Tenant {
+	if !ok || authz.OwnerOf(ctx).Tenant {
 		return &NotOwnerError{"another account"}
 	}
 	return &NotOwnerError{api.AccountNames(named.AccountName).Of(owner)}
@@ -96,7 +97,7 @@ func (k *Keys) RequireOwner(owner records.Record[string]) pinset.Op {
 
 // setOwnerOp is SetOwner for the owner of ctx.
 func (k *Keys) setOwnerOp(ctx context.Context, name ipns.Name) pinset.Op {
-	return k.SetOwner(name, consensus.OwnerOf(ctx).Name)
+	return k.SetOwner(name, authz.OwnerOf(ctx).Name)
 }
 
 // mayChange checks that the owner of ctx may remove or rename a key. forget removes its owner

@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -50,7 +50,7 @@ func TestKeysOfAnotherSecret(t *testing.T) {
 	newKeys(t, values).open(t)
 	other, err := seal.New(bytes.Repeat([]byte{8}, 32))
 	testkit.Must(t, err)
-	if ring, err := New(values, other).Open(consensus.AsOperator(t.Context())); err == nil {
+	if ring, err := New(values, other).Open(authz.AsOperator(t.Context())); err == nil {
 		t.Errorf("another secret opens %v", ring.Self)
 	}
 }

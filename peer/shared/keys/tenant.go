@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -27,7 +28,7 @@ func prefixOf(account string) string {
 // path returns the storage path of the key with a name, or the storage path for a new one. Accounts
 // keep their keys when tenants are switched on or off.
 func (v view) path(name string) (string, error) {
-	who := consensus.OwnerOf(v.ctx)
+	who := authz.OwnerOf(v.ctx)
 	own, shared := keyPrefix+prefixOf(who.Name)+name, keyPrefix+name
 	if own == shared {
 		return own, nil
@@ -43,7 +44,7 @@ func (v view) choose(own, shared string) (string, error) {
 			return path, err
 		}
 	}
-	if consensus.OwnerOf(v.ctx).Tenant {
+	if authz.OwnerOf(v.ctx).Tenant {
 		return own, nil
 	}
 	return shared, nil
@@ -66,13 +67,13 @@ func (v view) visible(r records.Record[Key]) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return consensus.OwnerOf(v.ctx).May(consensus.See, consensus.KindKey, owner.Value), nil
+	return authz.OwnerOf(v.ctx).May(authz.See, authz.KindKey, owner.Value), nil
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
 // cluster's self keeps using it.
 func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
-	who := consensus.OwnerOf(ctx)
+	who := authz.OwnerOf(ctx)
 	if !who.Tenant || who.Name == "" {
 		return k.self(ctx, selfPath)
 	}
@@ -86,8 +87,8 @@ func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 // HandOverAll gives the keys of an account to another one, with the names that they publish, and
 // counts them. A key gets a numeric suffix if the receiver already uses its name.
 func (k *Keys) HandOverAll(ctx context.Context, from string,
-	to consensus.Owner) (moved int, err error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	to authz.Owner) (moved int, err error) {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
 	values, err := k.values.Values(ctx, keyPrefix)
@@ -95,8 +96,8 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 		return 0, err
 	}
 	// Select them up front, because one key may have several names and has only one owner.
-	only := consensus.Owner{Name: from, Confined: true, Tenant: true}
-	giver := view{consensus.WithOwner(ctx, only), k}
+	only := authz.Owner{Name: from, Confined: true, Tenant: true}
+	giver := view{authz.WithOwner(ctx, only), k}
 	var given []string
 	for _, value := range append(values, pinset.Value{Key: selfPath}) {
 		own, err := giver.visibleAt(value.Key)
@@ -109,7 +110,7 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 	}
 	for _, path := range given {
 		done, err := k.values.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-			return view{consensus.WithOwner(ctx, to), k}.takeOverOps(path, from)
+			return view{authz.WithOwner(ctx, to), k}.takeOverOps(path, from)
 		}, consensus.CommitOptions{})
 		if err != nil {
 			return moved, err
@@ -133,8 +134,8 @@ func (k *Keys) HandOver(ctx context.Context, key Key, from, to string) ([]pinset
 	if now.Name != key.Name { // it has just been renamed
 		return stays, nil
 	}
-	receiver := consensus.Owner{Name: to, Confined: true, Tenant: true}
-	return view{consensus.WithOwner(ctx, receiver), k}.takeOverOps(pathOf(key.KeyName), from)
+	receiver := authz.Owner{Name: to, Confined: true, Tenant: true}
+	return view{authz.WithOwner(ctx, receiver), k}.takeOverOps(pathOf(key.KeyName), from)
 }
 
 // takeOverOps returns the operations that make the owner of the view the owner of another account's

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -18,8 +18,8 @@ import (
 func TestKeysOfTenants(t *testing.T) {
 	k := newKeys(t, lone.Open(t, t.TempDir()))
 	as := func(name string, apart bool) Keyring {
-		ring, err := k.Open(consensus.WithOwner(t.Context(),
-			consensus.Owner{Name: name, Confined: true, Tenant: apart}))
+		ring, err := k.Open(authz.WithOwner(t.Context(),
+			authz.Owner{Name: name, Confined: true, Tenant: apart}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,8 +40,8 @@ func TestKeysOfTenants(t *testing.T) {
 	if _, err := as("oidc a/b", true).Get("oidc a/self"); !errors.Is(err, keystore.ErrNoSuchKey) {
 		t.Errorf("get the key of another tenant: %v", err)
 	}
-	if n, err := k.HandOverAll(consensus.AsOperator(t.Context()), "oidc a/b",
-		consensus.Owner{}); n != 2 || err != nil {
+	if n, err := k.HandOverAll(authz.AsOperator(t.Context()), "oidc a/b",
+		authz.Owner{}); n != 2 || err != nil {
 		t.Errorf("handed over %d keys, %v, want 2", n, err)
 	}
 	wantNames(t, k.open(t), "oidc a/b/site", "oidc a/self", "self-2", "site", "site-2")
@@ -51,7 +51,7 @@ func TestKeysOfTenants(t *testing.T) {
 func TestUnreadableKeyIsNotAbsent(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	k := newKeys(t, state)
-	ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", Confined: true})
+	ctx := authz.WithOwner(t.Context(), authz.Owner{Name: "ann", Confined: true})
 	ann := view{ctx, k}
 	put(t, ann, "site")
 	put(t, ann, "spare")
@@ -64,7 +64,7 @@ func TestUnreadableKeyIsNotAbsent(t *testing.T) {
 		"remove it":                    func() error { return ann.Delete("site") },
 		"remove what may be its alias": func() error { return ann.Delete("spare") },
 		"hand it over": func() error {
-			_, err := k.HandOverAll(consensus.AsOperator(t.Context()), "ann", consensus.Owner{})
+			_, err := k.HandOverAll(authz.AsOperator(t.Context()), "ann", authz.Owner{})
 			return err
 		},
 	} {

@@ -7,7 +7,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 )
 
 // BenchmarkChange changes one setting of many, without the time that the consensus takes.
@@ -15,7 +15,7 @@ func BenchmarkChange(b *testing.B) {
 	for _, services := range []int{0, 10, 250} {
 		b.Run(fmt.Sprint(services, " services"), func(b *testing.B) {
 			a := newPeer(b, newFakeCluster(), b.TempDir(), nil)
-			_, err := a.Change(consensus.AsOperator(b.Context()), onRepo(b, func(r repo.Repo) error {
+			_, err := a.Change(authz.AsOperator(b.Context()), onRepo(b, func(r repo.Repo) error {
 				conf, err := r.Config()
 				if err != nil {
 					return err

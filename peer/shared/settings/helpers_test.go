@@ -23,6 +23,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
@@ -211,7 +212,7 @@ func (r *peerRig) read(path ...string) any {
 
 // set does the same as `config KEY VALUE`.
 func (r *peerRig) set(key string, value any) error {
-	_, err := r.Change(consensus.AsOperator(r.t.Context()), onRepo(r.t, func(repo repo.Repo) error {
+	_, err := r.Change(authz.AsOperator(r.t.Context()), onRepo(r.t, func(repo repo.Repo) error {
 		return repo.SetConfigKey(key, value)
 	}))
 	return err

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/hosttest"
 )
@@ -30,7 +31,7 @@ func TestNoSecretIsStoredInTheClear(t *testing.T) {
 	testkit.Must(t, c.Bootstrap([]peer.ID{host.ID()}))
 	<-c.Ready(t.Context())
 	a := newPeer(t, c, filepath.Join(dir, "peer"), nil)
-	changed, err := a.Change(consensus.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
+	changed, err := a.Change(authz.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
 		conf, err := r.Config()
 		if err != nil {
 			return err

@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 )
@@ -32,7 +33,7 @@ func (r *peerRig) wantValue(want any, path ...string) {
 
 func (r *peerRig) sync() {
 	r.t.Helper()
-	if err := r.Sync(consensus.AsOperator(r.t.Context())); err != nil {
+	if err := r.Sync(authz.AsOperator(r.t.Context())); err != nil {
 		r.t.Fatalf("sync: %v", err)
 	}
 }
@@ -62,13 +63,13 @@ func TestChangeIsInForceOnAllPeers(t *testing.T) {
 func TestNothingToChangeCommitsNothing(t *testing.T) {
 	cluster := newFakeCluster()
 	a := newPeer(t, cluster, t.TempDir(), nil)
-	changed, err := a.Change(consensus.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
+	changed, err := a.Change(authz.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
 		return r.SetConfigKey("Pubsub.Router", "")
 	}))
 	if changed || err != nil || len(cluster.list()) > 0 {
 		t.Errorf("changed: %v, %v, values %v", changed, err, cluster.list())
 	}
-	changed, err = a.Change(consensus.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
+	changed, err = a.Change(authz.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
 		return errors.Join(r.SetConfigKey("Pubsub.Router", "floodsub"), errors.New("the command fails"))
 	}))
 	if changed || err != nil || len(cluster.list()) > 0 {
@@ -89,10 +90,10 @@ func TestSettingsAreInForceAtTheNextStart(t *testing.T) {
 	cluster.breakWith(consensus.ErrNoLeader)
 	again := newPeer(t, cluster, dir, nil)
 	again.wantValue(1.0, "Import", "CidVersion")
-	if err := again.Sync(consensus.AsOperator(t.Context())); !errors.Is(err, consensus.ErrNoLeader) {
+	if err := again.Sync(authz.AsOperator(t.Context())); !errors.Is(err, consensus.ErrNoLeader) {
 		t.Errorf("a read without a leader: %v", err)
 	}
-	if err := again.Sync(consensus.WithStale(consensus.AsOperator(t.Context()))); err != nil {
+	if err := again.Sync(consensus.WithStale(authz.AsOperator(t.Context()))); err != nil {
 		t.Errorf("a stale read without a leader: %v", err)
 	}
 }
@@ -118,7 +119,7 @@ func TestRemovedServiceIsGone(t *testing.T) {
 		delete(conf.Pinning.RemoteServices, "a.b/c")
 		return r.SetConfig(conf)
 	}
-	if changed, err := a.Change(consensus.AsOperator(t.Context()),
+	if changed, err := a.Change(authz.AsOperator(t.Context()),
 		onRepo(t, add)); !changed || err != nil {
 		t.Fatalf("add: %v, %v", changed, err)
 	}
@@ -129,7 +130,7 @@ func TestRemovedServiceIsGone(t *testing.T) {
 			t.Errorf("value %s has the key in the clear", v.Key)
 		}
 	}
-	if changed, err := b.Change(consensus.AsOperator(t.Context()),
+	if changed, err := b.Change(authz.AsOperator(t.Context()),
 		onRepo(t, remove)); !changed || err != nil {
 		t.Fatalf("remove: %v, %v", changed, err)
 	}
@@ -239,7 +240,7 @@ func TestConcurrentChangesAreAllMade(t *testing.T) {
 		running.Go(func() {
 			for n := range each {
 				entry := fmt.Sprintf("%d-%d", i, n)
-				ctx := consensus.AsOperator(t.Context())
+				ctx := authz.AsOperator(t.Context())
 				_, err := p.Change(ctx, onRepo(t, func(r repo.Repo) error { // `bootstrap add`
 					conf, err := r.Config()
 					if err != nil {
@@ -277,7 +278,7 @@ func TestFailedCommitChangesNothing(t *testing.T) {
 func TestServeFollows(t *testing.T) {
 	cluster := newFakeCluster()
 	a, b := newPeer(t, cluster, t.TempDir(), nil), newPeer(t, cluster, t.TempDir(), nil)
-	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
+	ctx, cancel := context.WithCancel(authz.AsOperator(t.Context()))
 	served := make(chan error, 1)
 	go func() { served <- b.Serve(ctx) }()
 	if err := a.set("Pubsub.Router", "floodsub"); err != nil {
@@ -314,7 +315,7 @@ func TestSettingSealedWithAnotherSecretIsLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := records.Commit(consensus.AsOperator(t.Context()), cluster, ops...); err != nil {
+	if err := records.Commit(authz.AsOperator(t.Context()), cluster, ops...); err != nil {
 		t.Fatal(err)
 	}
 	a.sync()

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -112,7 +112,7 @@ func TestOverlayMakesWhatItsChangesMade(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := records.Commit(consensus.AsOperator(t.Context()), cluster, ops...); err != nil {
+			if err := records.Commit(authz.AsOperator(t.Context()), cluster, ops...); err != nil {
 				t.Fatal(err)
 			}
 			tree = next

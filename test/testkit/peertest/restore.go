@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -19,7 +19,7 @@ func Backup(t testing.TB, p *peer.Peer) peer.RestoreRequest {
 	var file bytes.Buffer
 	r := peer.RestoreRequest{Force: true, Accounts: anyAccounts{},
 		Open: func() io.Reader { return bytes.NewReader(file.Bytes()) }}
-	write, err := p.Backup(consensus.AsOperator(t.Context()))
+	write, err := p.Backup(authz.AsOperator(t.Context()))
 	if err == nil {
 		err = write(&file)
 	}
@@ -51,7 +51,7 @@ type RepairProbe struct {
 
 // Kind implements pins.Resource.
 func (*RepairProbe) Kind() pins.Kind {
-	return pins.Kind{Name: "probes", Singular: "a probe", ClaimPrefix: consensus.ClaimPrefix("probes"),
+	return pins.Kind{Name: "probes", Singular: "a probe", ClaimPrefix: authz.ClaimPrefix("probes"),
 		Counted: true}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -133,7 +134,7 @@ func (m *Member) UsageWithInterim(_ context.Context, account string) (pinset.Acc
 // Commit is consensus.Consensus.Commit, but always atomic.
 func (m *Member) Commit(ctx context.Context, _ consensus.CommitOptions,
 	ops ...pinset.Op) (consensus.Commit, error) {
-	if err := consensus.CheckOwner(ctx); err != nil {
+	if err := authz.CheckOwner(ctx); err != nil {
 		return consensus.Commit{}, err
 	}
 	done, err := m.commit(ops)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -17,9 +18,9 @@ import (
 func TestActionIsStoredWithItsChange(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	c := tc.peers[0].Consensus
-	ctx := WithAction(WithOwner(t.Context(), Owner{Name: "user ann"}),
-		&Action{Source: Source{Credential: "token 1", From: "10.0.0.7"}, What: "POST /deny"})
-	Describe(ctx, "deny %s", "x")
+	ctx := authz.WithAction(authz.WithOwner(t.Context(), authz.Owner{Name: "user ann"}),
+		&authz.Action{Source: authz.Source{Credential: "token 1", From: "10.0.0.7"}, What: "POST /deny"})
+	authz.Describe(ctx, "deny %s", "x")
 	entries := func() []pinset.Value {
 		t.Helper()
 		all, err := c.Values(t.Context(), AuditPrefix)
@@ -68,15 +69,15 @@ func TestWhereActionsAreLogged(t *testing.T) {
 	}{
 		{"a value", same, false, 1},
 		{"a pin", same, true, 1},
-		{"a frequent value", AsFrequent, false, 1},
-		{"a frequent pin", AsFrequent, true, 0},
-		{"a side effect", AsSideEffect, true, 0},
+		{"a frequent value", authz.AsFrequent, false, 1},
+		{"a frequent pin", authz.AsFrequent, true, 0},
+		{"a side effect", authz.AsSideEffect, true, 0},
 	} {
-		source := Source{Credential: test.name, From: "10.0.0.7", Via: c.id}
-		ctx := WithAction(WithActor(AsOperator(t.Context()), "user bob"),
-			&Action{Source: source, What: "PUT"})
-		Describe(ctx, "put x")
-		ctx = test.as(WithOwner(ctx, Owner{Name: "user ann"}))
+		source := authz.Source{Credential: test.name, From: "10.0.0.7", Via: c.id}
+		ctx := authz.WithAction(authz.WithActor(authz.AsOperator(t.Context()), "user bob"),
+			&authz.Action{Source: source, What: "PUT"})
+		authz.Describe(ctx, "put x")
+		ctx = test.as(authz.WithOwner(ctx, authz.Owner{Name: "user ann"}))
 		first := value
 		if test.pins {
 			first = pinset.PinOp(pintest.Plain(i))
@@ -95,8 +96,8 @@ func TestWhereActionsAreLogged(t *testing.T) {
 		}
 		err := c.EventsBefore(ctx, time.Time{}, func(e pinset.Event) bool {
 			described := e.Detail == "put x"
-			if e.By != "user bob" || DecodeSource(e.Source) != source || len(e.Accounts) > 0 ||
-				described != ActionOf(ctx).Frequent {
+			if e.By != "user bob" || authz.DecodeSource(e.Source) != source || len(e.Accounts) > 0 ||
+				described != authz.ActionOf(ctx).Frequent {
 				t.Errorf("%s: the event is %+v", test.name, e)
 			}
 			return false
@@ -108,7 +109,7 @@ func TestWhereActionsAreLogged(t *testing.T) {
 }
 
 // entriesOf counts the stored entries of an account and its credential.
-func entriesOf(t *testing.T, c *Consensus, account string, source Source) (n int) {
+func entriesOf(t *testing.T, c *Consensus, account string, source authz.Source) (n int) {
 	t.Helper()
 	all, err := c.Values(t.Context(), AuditPrefix)
 	if err != nil {

@@ -1,4 +1,4 @@
-package consensus
+package authz
 
 import (
 	"context"
@@ -89,6 +89,12 @@ func (a *Action) Detail() string {
 	}
 	return ""
 }
+
+// Logged reports whether a commit has stored the action's audit entry.
+func (a *Action) Logged() bool { return a.logged.Load() }
+
+// MarkLogged records that a commit has stored the action's audit entry.
+func (a *Action) MarkLogged() { a.logged.Store(true) }
 
 // WithActor returns a context whose changes are attributed to an account, even if the work
 // continues with the rights or the quota of another account, such as the owner of a bucket.
