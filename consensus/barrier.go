@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // readBarriers makes reads linearizable, and records the leases that they grant. Callers that
@@ -99,13 +100,8 @@ func (b *readBarriers) barrier(ctx context.Context) error {
 // awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round
 // starts only after the previous one, which may itself wait CommitTimeout for a leader.
 func (b *readBarriers) awaitRound(ctx context.Context, r *readRound) error {
-	timeout := time.NewTimer(b.opts.CommitTimeout)
-	defer timeout.Stop()
-	select {
-	case <-r.done:
+	if syncs.Await(ctx, r.done, b.opts.CommitTimeout) {
 		return r.err
-	case <-ctx.Done():
-	case <-timeout.C:
 	}
 	switch leader, _ := b.leaders.refresh(); {
 	case b.life.isClosing():

@@ -162,8 +162,5 @@ func (g *Gateway) watchPublicSite(first *publicSite, set *loops.Set) {
 			failures++
 		}
 	})
-	select {
-	case <-refreshed:
-	case <-time.After(firstLookupWait):
-	}
+	syncs.Await(context.Background(), refreshed, firstLookupWait)
 }

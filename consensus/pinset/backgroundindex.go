@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // The background indexes are the local indexes of ownerindex.go and requestindex.go. Every commit
@@ -126,10 +128,7 @@ func (s *Store) build() {
 		}
 		if err != nil {
 			s.logger.Warn("cannot build the indexes for the lists of accounts; retrying", "error", err)
-			select {
-			case <-s.closing:
-			case <-time.After(buildRetry):
-			}
+			syncs.Await(context.Background(), s.closing, buildRetry)
 		}
 	}
 }

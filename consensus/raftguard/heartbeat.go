@@ -1,9 +1,12 @@
 package raftguard
 
 import (
+	"context"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Upstream: an idle raft leader sends each follower about seven heartbeats and three empty appends
@@ -31,10 +34,7 @@ func (t *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntrie
 	}
 	released := t.released.Next()
 	if wait := t.untilTick(id, req.Term); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-released:
-		}
+		syncs.Await(context.Background(), released, wait)
 	}
 }
 

@@ -61,13 +61,8 @@ func (c *Cache) Compress(ctx context.Context, k Compression) []byte {
 		return body
 	}
 	defer limits.Pause(ctx)()
-	select {
-	case <-p.done:
-		if p.generation == c.Generation() {
-			return p.body
-		}
-	case <-time.After(time.Until(p.deadline)):
-	case <-ctx.Done():
+	if syncs.Await(ctx, p.done, time.Until(p.deadline)) && p.generation == c.Generation() {
+		return p.body
 	}
 	return nil
 }

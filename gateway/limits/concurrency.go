@@ -9,6 +9,8 @@ import (
 
 	"github.com/ipfs/boxo/retrieval"
 	"golang.org/x/time/rate"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // stallTimeout is how long a request may make no progress before another one may take its slot.
@@ -111,11 +113,7 @@ func (l *limiter) takeSlot(r *http.Request, j *job) *slot {
 		return mine
 	}
 	longest := min(queueTime+queuePerSlot*time.Duration(l.slots.heldBy(client)), maxQueueTime)
-	select {
-	case <-time.After(rand.N(longest)):
-	case <-l.Stop.Done():
-	case <-j.ctx.Done():
-	}
+	syncs.Await(j.ctx, l.Stop.Done(), rand.N(longest))
 	return l.slots.take(client, j.preempt, l.preempted)
 }
 

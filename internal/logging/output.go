@@ -2,11 +2,14 @@ package logging
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -106,12 +109,7 @@ func (o *Output) Flush(timeout time.Duration) bool {
 	if drained == nil {
 		return true
 	}
-	select {
-	case <-drained:
-		return true
-	case <-time.After(timeout):
-		return false
-	}
+	return syncs.Await(context.Background(), drained, timeout)
 }
 
 // reportDropsTo makes the Output log the number of dropped lines whenever it has caught up.

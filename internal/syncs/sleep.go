@@ -17,6 +17,20 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// Await waits for a value on signal, or for its close, and returns true. It returns false after
+// the timeout, or when ctx ends. A loop of the daemon uses Loop.Sleep of package loops instead.
+func Await(ctx context.Context, signal <-chan struct{}, timeout time.Duration) bool {
+	t := time.NewTimer(timeout)
+	defer t.Stop()
+	select {
+	case <-signal:
+		return true
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
 // Tick is Sleep for loops that also run while a peer is idle. It sleeps for [UntilTick].
 func Tick(ctx context.Context, d time.Duration) bool { return Sleep(ctx, UntilTick(d)) }
 

@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/multiformats/go-multistream"
 	"golang.org/x/sync/singleflight"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // admissionTimeout is how long a stream waits for SetCheck to be called. It also bounds the opening
@@ -111,9 +113,7 @@ func (a *Admission) admits(conn network.Conn) bool {
 	if passed {
 		return true
 	}
-	select {
-	case <-a.ready:
-	case <-time.After(admissionTimeout):
+	if !syncs.Await(context.Background(), a.ready, admissionTimeout) {
 		return false
 	}
 	_, err, _ := a.running.Do(connID, func() (any, error) {

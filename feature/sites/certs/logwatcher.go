@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // maxPause is the longest Retry-After that an exchange waits for, unless the certificate may be
@@ -77,10 +79,7 @@ func (w *logWatcher) honorRetryAfter(header http.Header) {
 	repeats := w.status >= http.StatusInternalServerError
 	switch {
 	case repeats && (w.retryAfter <= maxPause || w.finalizing):
-		select {
-		case <-time.After(w.retryAfter):
-		case <-w.done:
-		}
+		syncs.Await(context.Background(), w.done, w.retryAfter)
 	case repeats || w.failFast:
 		w.abortErr = fmt.Errorf("the authority returns status %d for %s", w.status, w.url)
 		w.abort()

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/traffic"
 )
 
@@ -127,11 +128,8 @@ func (o *outbox) awaitDelivery(s *sender, q *queue) delivery {
 		if d := o.nextDelivery(s, q); d.replies != nil {
 			return d
 		}
-		select {
-		case <-q.added:
-		case <-o.lifetime.Done():
-		case <-time.After(idleTimeout):
-			return delivery{}
+		if !syncs.Await(o.lifetime, q.added, idleTimeout) {
+			break
 		}
 	}
 	return delivery{}

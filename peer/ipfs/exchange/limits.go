@@ -48,11 +48,9 @@ func (b *tokenBucket) take(ctx context.Context) error {
 	}
 	defer func() { <-b.head }()
 	for !b.limiter.Allow() {
-		select {
-		case <-time.After(time.Second / sessionRate):
-		case <-b.refunded:
-		case <-ctx.Done():
-			return ctx.Err()
+		syncs.Await(ctx, b.refunded, time.Second/sessionRate)
+		if err := ctx.Err(); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -66,11 +66,7 @@ func (r *ranking) awaitSample(ctx context.Context) {
 	}
 	r.mu.Unlock()
 	if undecided {
-		select {
-		case <-sampled:
-		case <-time.After(headStart):
-		case <-ctx.Done():
-		}
+		syncs.Await(ctx, sampled, headStart)
 	}
 }
 
