@@ -25,10 +25,15 @@ func Program() string {
 			return Name
 		}
 	}
-	if strings.ContainsAny(exe, " '\"\\$&;()<>|*?`") {
-		return ShellQuote(exe)
+	return ShellWord(exe)
+}
+
+// ShellWord quotes a path if a shell needs that.
+func ShellWord(path string) string {
+	if strings.ContainsAny(path, " \t'\"\\$&;()<>|*?`#") {
+		return ShellQuote(path)
 	}
-	return exe
+	return path
 }
 
 // ShellQuote returns text as one word for a shell.

@@ -113,6 +113,14 @@ type API struct {
 // HasTLS reports whether the private listeners accept only HTTPS.
 func (a API) HasTLS() bool { return a.TLSAutomatic || a.TLSCert != "" }
 
+// Scheme returns the URL scheme of the private listeners, including "://".
+func (a API) Scheme() string {
+	if a.HasTLS() {
+		return "https://"
+	}
+	return "http://"
+}
+
 // Access configures the visibility of pins and keys in the private APIs.
 type Access struct {
 	Tenants bool

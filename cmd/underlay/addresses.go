@@ -111,14 +111,6 @@ func listenerURL(scheme, address string) string {
 	return scheme + net.JoinHostPort(cmp.Or(host, "0.0.0.0"), port)
 }
 
-// apiScheme returns the URL scheme of the private APIs, including "://".
-func apiScheme(conf config.Config) string {
-	if conf.API.HasTLS() {
-		return "https://"
-	}
-	return "http://"
-}
-
 // localAddr returns the address at which this machine reaches a listener.
 func localAddr(addr net.Addr) string {
 	host, port, err := net.SplitHostPort(addr.String())

@@ -96,7 +96,7 @@ func (c *devCluster) prepare() error {
 	}
 	var members []string
 	for n := range c.size {
-		p := newDevPeer(c.dir, n, c.basePort, apiScheme(conf))
+		p := newDevPeer(c.dir, n, c.basePort, conf.API.Scheme())
 		c.peers = append(c.peers, p)
 		members = append(members, loopback(p.cluster))
 	}

@@ -44,7 +44,7 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 		Settings: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
 		S3: accounts.S3{Region: cmp.Or(conf.S3.Region, s3.DefaultRegion), DefaultKind: conf.S3.Buckets,
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), d.automatic.certifiedURL(conf.S3.Listen),
-				listenerURL(apiScheme(conf), conf.S3.Listen))},
+				listenerURL(conf.API.Scheme(), conf.S3.Listen))},
 		ServesPages: d.automatic.servesPages, State: d.state, Logger: d.log(logging.Access),
 	}, nil
 }

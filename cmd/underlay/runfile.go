@@ -47,7 +47,7 @@ func (d *daemon) runFileContent() runfile.Peer {
 	conf := *d.settings.current.Load()
 	p := runfile.Peer{
 		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: d.clusterID(),
-		API:      apiScheme(conf) + localAddr(d.listeners.api.Addr()),
+		API:      conf.API.Scheme() + localAddr(d.listeners.api.Addr()),
 		CertFile: absolute(conf.API.TLSCert), TokenFile: absolute(ownTokenFile(conf)),
 		ConfigFile: absolute(conf.File()), Shared: *d.settings.shared.Load(),
 		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+d.listeners.gateway.Addr().String()),
@@ -118,7 +118,7 @@ func (d *daemon) printBanner(ctx context.Context) error {
 func (d *daemon) banner(notReady error) string {
 	conf := d.conf
 	listeners := d.listeners
-	api := apiScheme(conf) + localAddr(listeners.api.Addr())
+	api := conf.API.Scheme() + localAddr(listeners.api.Addr())
 	network := "private, not connected to the public IPFS network"
 	if conf.PublicNetwork {
 		network = "public; anyone in the IPFS network can find the content of this peer"

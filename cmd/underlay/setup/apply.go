@@ -73,7 +73,7 @@ func (p *plan) checkReadable(c config.Config) {
 		}
 		if int(info.Sys().(*syscall.Stat_t).Uid) != p.uid && info.Mode().Perm()&0o044 == 0 {
 			p.conflict("%s: the peer cannot read %s; run \"chown %s %s\"", f.setting, path, systemUser,
-				shellWord(path))
+				cli.ShellWord(path))
 		}
 	}
 }

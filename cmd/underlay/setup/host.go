@@ -138,13 +138,5 @@ func (h *host) command(words string) string {
 	if h.system {
 		return h.sudo + cli.Name + " " + words
 	}
-	return h.sudo + cli.Name + " " + words + " --config " + shellWord(h.file.Name)
-}
-
-// shellWord quotes a path if a shell needs that.
-func shellWord(path string) string {
-	if strings.ContainsAny(path, " \t'\"\\$&;()<>|*?`#") {
-		return cli.ShellQuote(path)
-	}
-	return path
+	return h.sudo + cli.Name + " " + words + " --config " + cli.ShellWord(h.file.Name)
 }

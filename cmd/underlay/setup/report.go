@@ -89,19 +89,12 @@ func reachedAt(listen, host string) string {
 	return listen
 }
 
-func privateScheme(c config.Config) string {
-	if c.API.HasTLS() {
-		return "https://"
-	}
-	return "http://"
-}
-
 // privateURL returns the URL of a private listener for other hosts.
 func privateURL(c config.Config, listen, host string) string {
 	if c.API.TLSAutomatic {
 		host = cmp.Or(domainOf(c), host)
 	}
-	return privateScheme(c) + reachedAt(listen, host)
+	return c.API.Scheme() + reachedAt(listen, host)
 }
 
 // state says what works now.
@@ -126,7 +119,7 @@ func (r report) state(p *plan, program string) string {
 
 // startCommands returns the commands that run the peer without a service.
 func (p *plan) startCommands(program string) []string {
-	daemon := cmp.Or(program, cli.Name) + " daemon --config " + shellWord(p.doc.Name)
+	daemon := cmp.Or(program, cli.Name) + " daemon --config " + cli.ShellWord(p.doc.Name)
 	if p.uid == -1 {
 		return []string{p.sudo + daemon}
 	}
@@ -149,13 +142,13 @@ func (r report) table(p *plan, host string) string {
 	}
 	token := ""
 	if r.TokenFile != "" {
-		token = p.sudo + "cat " + shellWord(r.TokenFile) + "   (also the console's password)"
+		token = p.sudo + "cat " + cli.ShellWord(r.TokenFile) + "   (also the console's password)"
 	}
 	var lines []string
 	for _, row := range [][2]string{
 		{"Gateway", r.Gateway}, {"APIs", r.API}, {"S3", r.S3},
 		// At localhost the gateway gives each page a subdomain, so none shares the console's host.
-		{"Console", privateScheme(c) + "localhost:" + portOf(local) + "/ui/ on your own machine, after"},
+		{"Console", c.API.Scheme() + "localhost:" + portOf(local) + "/ui/ on your own machine, after"},
 		{"", tunnel + " " + host}, {"Admin token", token},
 		{"Network", networkOf(c)}, {"Settings", p.doc.Name},
 	} {
