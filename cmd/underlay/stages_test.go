@@ -86,26 +86,24 @@ func TestOutliveCanBeCutShort(t *testing.T) {
 
 // The function is cancelled by the waiter's context, and the waiter gets its error.
 func TestBegin(t *testing.T) {
-	failure := errors.New("it has failed")
-	running := make(chan struct{})
-	early, cancelEarly := context.WithCancel(t.Context())
-	wait := startTask(early, func(ctx context.Context) error {
-		close(running)
-		<-ctx.Done()
-		return failure
+	synctest.Test(t, func(t *testing.T) {
+		failure := errors.New("it has failed")
+		var running context.Context
+		early, cancelEarly := context.WithCancel(t.Context())
+		wait := startTask(early, func(ctx context.Context) error {
+			running = ctx
+			<-ctx.Done()
+			return failure
+		})
+		cancelEarly()
+		synctest.Wait()
+		if running == nil || running.Err() != nil {
+			t.Fatalf("before anybody waits, the task has the context %v", running)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := wait(ctx); !errors.Is(err, failure) || ctx.Err() == nil {
+			t.Errorf("got %v; the waiter's context: %v", err, ctx.Err())
+		}
 	})
-	<-running // before anybody waits
-	cancelEarly()
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- wait(ctx) }()
-	select {
-	case err := <-ended:
-		t.Errorf("cancelled by the context of begin: %v", err)
-	case <-time.After(20 * time.Millisecond):
-	}
-	cancel()
-	if err := <-ended; !errors.Is(err, failure) {
-		t.Errorf("got %v", err)
-	}
 }

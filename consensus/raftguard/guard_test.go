@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,29 +16,16 @@ import (
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
-// noLayer is a stream layer without a network.
-type noLayer struct{ closed chan struct{} }
+// loopLayer is a stream layer whose streams lead back to itself.
+type loopLayer struct{ *testkit.Pipes }
 
-func (l noLayer) Accept() (net.Conn, error) {
-	<-l.closed
-	return nil, net.ErrClosed
-}
-
-func (l noLayer) Close() error {
-	close(l.closed)
-	return nil
-}
-
-func (noLayer) Addr() net.Addr { return peerAddr("here") }
-
-func (noLayer) Dial(raft.ServerAddress,
-	time.Duration) (net.Conn, error) {
-	return nil, net.ErrClosed
+func (l loopLayer) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+	return l.Pipes.Dial(), nil
 }
 
 func testTransport(t *testing.T) *raft.NetworkTransport {
 	t.Helper()
-	return NewTransport(noLayer{make(chan struct{})}, hclog.NewNullLogger())
+	return NewTransport(loopLayer{testkit.NewPipes()}, hclog.NewNullLogger())
 }
 
 func TestNoPipelining(t *testing.T) {
@@ -226,34 +214,25 @@ func TestGuardEnds(t *testing.T) {
 
 // No call reaches raft while a peer founds the cluster.
 func TestGuardExcludesCalls(t *testing.T) {
-	here, there := tcpTransport(t), tcpTransport(t)
-	terms, err := NewTermStore(raft.NewInmemStore())
-	if err != nil {
-		t.Fatal(err)
-	}
-	log := raft.NewInmemStore()
-	g := New(here, testOptions(t, terms, log, raft.NewInmemSnapshotStore()))
-	g.Serve(fixedProgress{}, log)
-	replied := make(chan error, 1)
-	g.Exclusively(func() {
-		go func() {
-			replied <- there.RequestVote("here", here.LocalAddr(), &raft.RequestVoteRequest{Term: g.termFloor},
-				&raft.RequestVoteResponse{})
-		}()
-		select {
-		case <-g.Consumer():
-			t.Error("a call was handed to raft")
-		case <-time.After(20 * time.Millisecond):
-		}
+	synctest.Test(t, func(t *testing.T) {
+		g := testGuard(t)
+		defer g.CloseStreams()
+		g.Serve(g.raft, g.log)
+		replied := make(chan error, 1)
+		g.Exclusively(func() {
+			go func() {
+				replied <- g.NetworkTransport.RequestVote("here", "here",
+					&raft.RequestVoteRequest{Term: g.termFloor}, &raft.RequestVoteResponse{})
+			}()
+			synctest.Wait()
+			select {
+			case <-g.Consumer():
+				t.Fatal("a call was handed to raft")
+			default:
+			}
+		})
+		rpc := <-g.Consumer()
+		rpc.Respond(&raft.RequestVoteResponse{}, nil)
+		testkit.Must(t, <-replied)
 	})
-	rpc := <-g.Consumer()
-	rpc.Respond(&raft.RequestVoteResponse{}, nil)
-	if err := <-replied; err != nil {
-		t.Error(err)
-	}
-	there.CloseStreams()
-	here.CloseStreams()
-	if err := errors.Join(g.Close(), there.Close()); err != nil {
-		t.Error(err)
-	}
 }

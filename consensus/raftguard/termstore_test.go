@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -39,23 +40,23 @@ func TestTermNeverGoesBack(t *testing.T) {
 }
 
 func TestTermRisesAfterTheHeartbeat(t *testing.T) {
-	terms := testTerms(t, raft.NewInmemStore(), 3)
-	risen := make(chan error, 1)
-	terms.whileCurrent(3, func() {
-		go func() { risen <- terms.SetUint64([]byte(keyCurrentTerm), 4) }()
-		if err := terms.SetUint64([]byte(keyCurrentTerm), 3); err != nil {
-			t.Error(err)
-		}
-		select {
-		case <-risen:
-			t.Error("the term rose while a heartbeat was handled")
-		case <-time.After(20 * time.Millisecond):
+	synctest.Test(t, func(t *testing.T) {
+		terms := testTerms(t, raft.NewInmemStore(), 3)
+		risen := make(chan error, 1)
+		terms.whileCurrent(3, func() {
+			go func() { risen <- terms.SetUint64([]byte(keyCurrentTerm), 4) }()
+			if err := terms.SetUint64([]byte(keyCurrentTerm), 3); err != nil {
+				t.Error(err)
+			}
+			if synctest.Wait(); len(risen) > 0 {
+				t.Error("the term rose while a heartbeat was handled")
+			}
+		})
+		testkit.Must(t, <-risen)
+		if terms.whileCurrent(3, func() {}) {
+			t.Error("a heartbeat of the term before was handled beside the main loop")
 		}
 	})
-	testkit.Must(t, <-risen)
-	if terms.whileCurrent(3, func() {}) {
-		t.Error("a heartbeat of the term before was handled beside the main loop")
-	}
 }
 
 // failingStore fails from its n-th write on.

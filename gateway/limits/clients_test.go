@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/gatewayconf"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 type bounds = gatewayconf.Limits
@@ -175,22 +176,26 @@ func TestBodyOfAGet(t *testing.T) {
 
 // A request with a body ends when its client goes, as others do.
 func TestClientWithABodyGoes(t *testing.T) {
-	begun, ended := make(chan struct{}), make(chan struct{})
-	conn := serve(t, unlimited().Clients(http.HandlerFunc(
-		func(_ http.ResponseWriter, r *http.Request) {
-			close(begun)
-			<-r.Context().Done()
-			close(ended)
-		})))
-	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: here\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
-	<-begun
-	select {
-	case <-ended:
-		t.Fatal("ended before the client has gone")
-	case <-time.After(drainTimeout + 100*time.Millisecond):
-	}
-	conn.Close()
-	<-ended
+	synctest.Test(t, func(t *testing.T) {
+		requests, pipes := make(chan context.Context, 1), testkit.NewPipes()
+		server := &http.Server{Handler: unlimited().Clients(http.HandlerFunc(
+			func(_ http.ResponseWriter, r *http.Request) {
+				requests <- r.Context()
+				<-r.Context().Done()
+			}))}
+		go server.Serve(pipes)
+		defer server.Close()
+		conn := pipes.Dial()
+		fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: here\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n")
+		request := <-requests
+		if time.Sleep(2 * drainTimeout); request.Err() != nil {
+			t.Error("ended before the client has gone")
+		}
+		conn.Close()
+		if synctest.Wait(); request.Err() == nil {
+			t.Error("the request outlives its client")
+		}
+	})
 }
 
 // streams sends data until the reader stops, and reports how it ended.

@@ -3,6 +3,7 @@ package repository
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -46,6 +47,11 @@ func (b *backupRun) publish(ctx context.Context, d *draft) (Snapshot, error) {
 	return made, b.reportMissing(ctx, d)
 }
 
+var (
+	errDisappeared = errors.New("has disappeared during the backup")
+	errOtherWriter = errors.New("another writer has added snapshot")
+)
+
 // checkUnchanged fails if the destination has changed during the backup. Another cluster may
 // have written and pruned there, or another disk may be mounted.
 func (b *backupRun) checkUnchanged(ctx context.Context, d *draft) (inventory, error) {
@@ -55,14 +61,13 @@ func (b *backupRun) checkUnchanged(ctx context.Context, d *draft) (inventory, er
 	}
 	for name := range d.used {
 		if in.packs[name].Size == 0 {
-			return in, fmt.Errorf("%s has disappeared during the backup; the next one replaces it",
-				packFile(name))
+			return in, fmt.Errorf("%s %w; the next one replaces it", packFile(name), errDisappeared)
 		}
 	}
 	ids, err := b.IDs(ctx)
 	for _, id := range ids {
 		if !hasSnapshot(b.earlier, id) {
-			return in, fmt.Errorf("another writer has added snapshot %s meanwhile", id)
+			return in, fmt.Errorf("%w %s meanwhile", errOtherWriter, id)
 		}
 	}
 	return in, err

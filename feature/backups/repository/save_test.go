@@ -233,9 +233,9 @@ func (w *world) checkAll(seed uint64, had map[string][]Root) {
 }
 
 func TestABackupNoticesAnotherWriter(t *testing.T) {
-	for name, disturb := range map[string]func(w *world) error{
-		"a removed pack": func(w *world) error { return os.Remove(w.files(packsDir)[0]) },
-		"a new snapshot": func(w *world) error {
+	for want, disturb := range map[error]func(w *world) error{
+		errDisappeared: func(w *world) error { return os.Remove(w.files(packsDir)[0]) },
+		errOtherWriter: func(w *world) error {
 			return w.folder.Put(t.Context(), snapshotFile(newName(time.UnixMilli(w.clock.Load()))), nil)
 		},
 	} {
@@ -243,8 +243,8 @@ func TestABackupNoticesAnotherWriter(t *testing.T) {
 		w.pinFile("file", 9)
 		w.save()
 		w.captured = func() { testkit.Must(t, disturb(w)) }
-		if s, err := w.trySave(); err == nil {
-			t.Errorf("after %s, the backup has published %+v", name, s)
+		if _, err := w.trySave(); !errors.Is(err, want) {
+			t.Errorf("got %v, want: %v", err, want)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
@@ -36,23 +35,19 @@ func TestDropsWhatThePinsetDoesNotWant(t *testing.T) {
 // A pin exists here before its commit. Its CID is locked meanwhile.
 func TestDropsNothingThatIsBeingPinned(t *testing.T) {
 	g := newRig(t)
-	tr := g.addTree("new")
+	pin := g.addTree("new").pin(clusterapi.PinModeRecursive)
 	close(g.feed.ready)
-	unlock := g.pins.Lock(tr.pin(0).Cid.Cid)
-	g.pinLocally(tr.pin(clusterapi.PinModeRecursive))
-	done := make(chan error, 1)
-	go func() { done <- g.DropUnwanted(t.Context()) }()
-	select {
-	case err := <-done:
-		t.Errorf("it did not wait for the pin that is being made: %v", err)
-	case <-time.After(100 * time.Millisecond):
+	g.pinLocally(pin)
+	var locked []bool // for each read of the pinset
+	g.feed.afterGet = func() {
+		locked = append(locked, g.pins.HasLockedCids())
+		g.feed.set(pin) // the commit follows the first read
 	}
-	g.feed.set(tr.pin(clusterapi.PinModeRecursive))
-	unlock()
-	if err := <-done; err != nil {
-		t.Error(err)
+	testkit.Must(t, g.DropUnwanted(t.Context()))
+	if len(locked) == 0 || !locked[len(locked)-1] {
+		t.Errorf("the last read would not wait for the pin's writer; reads with its lock: %v", locked)
 	}
-	if got := g.local(tr.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
+	if got := g.local(pin); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the new pin is %v", got)
 	}
 }

@@ -55,7 +55,9 @@ type feed struct {
 	applied uint64
 	news    chan struct{} // closed by the next change
 
-	afterGet func() // may be nil. Set it before the reconciler runs
+	// These may be nil. Set them before the reconciler runs.
+	afterGet func()
+	onReady  func() // is called when the reconciler asks whether the feed is ready
 }
 
 func newFeed(t testing.TB) *feed {
@@ -106,7 +108,12 @@ func (f *feed) index() uint64 {
 	return f.applied
 }
 
-func (f *feed) Ready(context.Context) <-chan struct{} { return f.ready }
+func (f *feed) Ready(context.Context) <-chan struct{} {
+	if f.onReady != nil {
+		f.onReady()
+	}
+	return f.ready
+}
 
 func (f *feed) Local() consensus.PinReader {
 	select {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
@@ -136,11 +135,12 @@ func TestTouchesNothingBeforeItHasCaughtUp(t *testing.T) {
 	g := newRig(t)
 	kept := g.addTree("kept")
 	g.pinLocally(kept.pin(clusterapi.PinModeRecursive))
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
+	g.feed.onReady = cancel
 	g.Hint(kept.root.Cid())
-	if err := g.Serve(ctx); err != nil {
-		t.Errorf("serve: %v", err)
+	if err := g.Serve(ctx); err != nil || !errors.Is(ctx.Err(), context.Canceled) {
+		t.Errorf("it has not waited for the feed: %v, %v", err, ctx.Err())
 	}
 	if got := g.local(kept.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the local pin is %v", got)
