@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -89,8 +90,7 @@ func (o Owner) FilesAccount() string {
 func (o Owner) Mask(e pinset.Entry) pinset.Entry {
 	if o.Tenant && len(e.Claims) > 1 {
 		own := e.Without(func(c pinset.Claim) bool { return !o.May(See, KindPin, AccountOf(c)) }).Pin
-		e.Pin.Name, e.Pin.Metadata = own.Name, own.Metadata
-		e.Pin.Origins, e.Pin.PinUpdate = own.Origins, own.PinUpdate
+		e.Pin = pinmerge.Mask(e.Pin, own)
 	}
 	return e
 }

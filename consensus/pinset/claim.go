@@ -7,8 +7,9 @@ import (
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/underlay/underlay/consensus/pinmerge"
 )
 
 // Claim is one owner's request to keep a CID pinned. The content is held as its strictest claim
@@ -38,10 +39,6 @@ type Entry struct {
 	// withImpliedClaim creates the pin's only claim.
 	impliedCopies Copies
 }
-
-// maxOrigins limits how many origins (addresses to fetch a pin from) are merged from several
-// claims.
-const maxOrigins = 20
 
 // PinOf returns the pin with an owner's options, undefined if the owner has no claim.
 func (e Entry) PinOf(owner string) clusterapi.Pin { return e.ClaimOf(owner).Pin }
@@ -106,7 +103,7 @@ func (e Entry) withClaims(claims []Claim) Entry {
 	e.Claims = claims
 	e.Pin = clusterapi.Pin{}
 	for _, c := range claims {
-		e.Pin = Strictest(e.Pin, c.Pin)
+		e.Pin = pinmerge.Strictest(e.Pin, c.Pin)
 	}
 	if len(claims) > 0 {
 		e.Pin.Allocations = holders
@@ -163,7 +160,7 @@ func (o Op) RechargeOps(account string) (drop, add Op) {
 	drop.claims = nil
 	for _, c := range o.claims {
 		if c.payer() == account {
-			kept.Pin = Strictest(kept.Pin, c.Pin)
+			kept.Pin = pinmerge.Strictest(kept.Pin, c.Pin)
 		} else {
 			drop.claims = append(drop.claims, c)
 		}
@@ -172,55 +169,6 @@ func (o Op) RechargeOps(account string) (drop, add Op) {
 		drop.claims = append(drop.claims, kept)
 	}
 	return drop, add
-}
-
-// Strictest returns a pin that satisfies both a and b, with the larger number of copies. It takes
-// name and metadata from a. An undefined pin asks for nothing.
-func Strictest(a, b clusterapi.Pin) clusterapi.Pin {
-	switch {
-	case !a.Defined():
-		return b
-	case !b.Defined():
-		return a
-	}
-	if a.Mode != clusterapi.PinModeRecursive && b.Mode == clusterapi.PinModeRecursive {
-		a.Mode = b.Mode
-		a.MaxDepth = b.MaxDepth
-	}
-	if !a.ExpireAt.IsZero() && (b.ExpireAt.IsZero() || b.ExpireAt.After(a.ExpireAt)) {
-		a.ExpireAt = b.ExpireAt
-	}
-	a.ReplicationFactorMin = moreCopies(a.ReplicationFactorMin, b.ReplicationFactorMin)
-	a.ReplicationFactorMax = max(moreCopies(a.ReplicationFactorMax, b.ReplicationFactorMax),
-		a.ReplicationFactorMin)
-	if a.ReplicationFactorMin < 0 {
-		a.ReplicationFactorMax = a.ReplicationFactorMin
-	}
-	a.UserAllocations = union(a.UserAllocations, b.UserAllocations,
-		func(x, y peer.ID) bool { return x == y })
-	origins := union(a.Origins, b.Origins, func(x, y clusterapi.Multiaddr) bool {
-		return x.Value().Equal(y.Value())
-	})
-	a.Origins = origins[:min(len(origins), max(len(a.Origins), maxOrigins))]
-	return a
-}
-
-// moreCopies returns the larger number of copies. -1 means every peer.
-func moreCopies(a, b int) int {
-	if a < 0 || b < 0 {
-		return -1
-	}
-	return max(a, b)
-}
-
-func union[T any](a, b []T, equal func(T, T) bool) []T {
-	all := slices.Clip(a)
-	for _, t := range b {
-		if !slices.ContainsFunc(all, func(o T) bool { return equal(o, t) }) {
-			all = append(all, t)
-		}
-	}
-	return all
 }
 
 // Claims are in a field of a pin's protobuf form that release 0.1 does not know. That release keeps

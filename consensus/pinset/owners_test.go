@@ -17,6 +17,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -160,7 +161,7 @@ func (s *ownersSim) pin(owner string, p, n int) {
 			claim.Pin.ExpireAt = time.Unix(w.end, 0).UTC()
 		}
 		if again {
-			claim.Pin = Strictest(claim.Pin, e.PinOf(owner))
+			claim.Pin = pinmerge.Strictest(claim.Pin, e.PinOf(owner))
 		}
 		next := e.With(claim)
 		next.Pin.Allocations = []peer.ID{pintest.Peer(s.random.IntN(3))}

@@ -3,6 +3,7 @@ package pinset
 import (
 	"encoding/binary"
 	"errors"
+	"reflect"
 	"testing"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -91,4 +92,15 @@ func rawCall(call entryCall) []byte {
 		b = appendBytes(op.appendHead(b), payload)
 	}
 	return b
+}
+
+func TestLogKeepsEveryFieldOfAPin(t *testing.T) {
+	pin := pintest.Filled(t, 1)
+	data, err := encodePin(PinOp(pin))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := decodePin(data); err != nil || !reflect.DeepEqual(got, pin) {
+		t.Errorf("decoded %#v, %v, want %#v", got, err, pin)
+	}
 }

@@ -19,6 +19,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
@@ -194,11 +195,9 @@ func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return (&webSource{run: r}).getCAR(ctx, name, "*/*")
 }
 
-// pinOf returns the pin of an entry, without options that name peers or pins of another cluster.
+// pinOf returns the pin of an entry.
 func pinOf(c cid.Cid, e pinlist.Entry) clusterapi.Pin {
-	e.UserAllocations = nil
-	e.PinUpdate = clusterapi.CidUndef
-	pin := clusterapi.PinWithOpts(clusterapi.NewCid(c), e.PinOptions)
+	pin := clusterapi.PinWithOpts(clusterapi.NewCid(c), pinmerge.Import(e.PinOptions))
 	pin.Timestamp = e.Timestamp
 	return pin
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
@@ -177,8 +178,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		pin := cmp.Or(stored.Pin, &saved.Pin)
 		claim.Pin = *pin
 		kind := s.run.o.Pinset.Resources.KindOf(claim)
-		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: clusterapi.PinOptions{
-			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
+		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: pinmerge.Export(pin.PinOptions),
 			KeptBy: &pinlist.RetentionReason{Kind: kind.Name,
 				Claim: cmp.Or(claim.Owner, authz.ByCluster)}}
 		if kind.Counted {

@@ -12,7 +12,8 @@ rule_of() {
 	cli) allowed="api client internal" ;;
 	client) allowed="api internal" ;;
 	cmd | test) allowed="api cli client config consensus feature gateway internal peer proxy" ;;
-	config | consensus | gateway) allowed="internal" ;;
+	config | gateway) allowed="internal" ;;
+	consensus) allowed="api internal" ;;
 	feature) allowed="api cli client consensus gateway internal peer proxy" ;;
 	internal) allowed="api" ;;
 	peer) allowed="api consensus internal" ;;

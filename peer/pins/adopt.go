@@ -1,7 +1,6 @@
 package pins
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -84,9 +84,9 @@ func (p *Pinset) adoptedPin(old, pin,
 		return pin, true, nil
 	}
 	if old.MaxDepth == 0 && pin.MaxDepth != 0 {
-		return recursivePin(old, pin, current), true, nil
+		return pinmerge.MakeRecursive(old, pin, current), true, nil
 	}
-	next, changes = completedPin(old, pin, current)
+	next, changes = pinmerge.Complete(old, pin, current)
 	changes = changes && (old.ExpireAt.IsZero() || old.ExpireAt.After(p.o.Now()))
 	switch {
 	case expiresLater(pin, old):
@@ -116,65 +116,6 @@ var (
 	// The existing pin may also have got a name or options that it was missing.
 	ErrKeepsMore = fmt.Errorf("%w, and keeps more", ErrPinned)
 )
-
-// completedPin returns the existing pin old, with its missing name, metadata and origins taken from
-// the adopted pin. An existing pin with no name, metadata or minimum of copies also takes a greater
-// number of copies. It never takes an option that could lose content: direct mode, an expiry, or
-// fewer copies.
-func completedPin(old, pin, current clusterapi.Pin) (next clusterapi.Pin, changed bool) {
-	next = old
-	// A pin whose name is just its CID counts as unnamed. Exported files have such names.
-	unnamed := old.Name == "" || old.Name == old.Cid.String()
-	if unnamed {
-		next.Name = cmp.Or(pin.Name, old.Name)
-	}
-	if len(withoutNameMark(old.Metadata)) == 0 {
-		if !unnamed { // the mark belongs to the adopted name
-			pin.Metadata = withoutNameMark(pin.Metadata)
-		}
-		next.Metadata = mergedMetadata(old.Metadata, pin.Metadata)
-	}
-	if len(old.Origins) == 0 {
-		next.Origins = pin.Origins
-	}
-	// Only a pin with no name, metadata or minimum of its own can take the adopted number of copies.
-	if unnamed && len(old.Metadata) == 0 && old.ReplicationFactorMin == 0 {
-		next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
-	}
-	return next, next.Name != old.Name || len(next.Metadata) != len(old.Metadata) ||
-		len(next.Origins) != len(old.Origins) || next.ReplicationFactorMin != old.ReplicationFactorMin
-}
-
-// recursivePin returns the recursive pin that replaces an existing direct pin. The result has the
-// later expiry and the greater number of copies. A missing name or metadata comes from the direct
-// pin.
-func recursivePin(old, pin, current clusterapi.Pin) clusterapi.Pin {
-	next := pin
-	next.Name = cmp.Or(pin.Name, old.Name)
-	if len(withoutNameMark(pin.Metadata)) == 0 {
-		next.Metadata = mergedMetadata(old.Metadata, pin.Metadata)
-	}
-	if old.ExpireAt.IsZero() || !pin.ExpireAt.IsZero() && old.ExpireAt.After(pin.ExpireAt) {
-		next.ExpireAt = old.ExpireAt
-	}
-	next.ReplicationFactorMin, next.ReplicationFactorMax = greaterCopies(old, pin, current)
-	return next
-}
-
-// greaterCopies returns the minimum and maximum copies for an existing claim when pin is adopted.
-// old is the claim as requested, and current is old with the default copies filled in. If pin has a
-// higher minimum than current, pin's copies apply, but the maximum never falls. Otherwise old's
-// copies apply.
-func greaterCopies(old, pin, current clusterapi.Pin) (low, high int) {
-	switch wanted := pin.ReplicationFactorMin; {
-	case current.ReplicationFactorMin <= 0: // the content is already pinned on every peer
-	case wanted < 0:
-		return wanted, pin.ReplicationFactorMax
-	case wanted > current.ReplicationFactorMin:
-		return wanted, max(wanted, pin.ReplicationFactorMax, current.ReplicationFactorMax)
-	}
-	return old.ReplicationFactorMin, old.ReplicationFactorMax
-}
 
 // keepsMore reports whether the existing pin is recursive or permanent while the adopted one is
 // not.

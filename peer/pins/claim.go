@@ -1,7 +1,6 @@
 package pins
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/holdings"
@@ -76,7 +76,7 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	request.chosen = wanted.UserAllocations
 	wanted.Timestamp, wanted.Allocations = a.now(), nil
 	if !api.HasAutoName(wanted) { // a renamed pin
-		wanted.Metadata = withoutNameMark(wanted.Metadata)
+		wanted.Metadata = pinmerge.WithoutNameMark(wanted.Metadata)
 	}
 	made.Pin, made.Copies = wanted, origin
 	next, err := a.withHolders(ctx, w, e.With(made), e.Pin, request)
@@ -106,30 +106,21 @@ func wantsFewerCopies(claim, old clusterapi.Pin) bool {
 			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
-// mergeAdd merges the pin of an add request with the owner's earlier claim. The result keeps the
-// options that the add omits, and never has an earlier expiry or fewer copies. The pin of any other
-// request is returned unchanged.
+// mergeAdd merges the pin of an add request with the owner's earlier claim, and names it. The pin
+// of any other request is returned unchanged.
 //
 // The pin in the parameter held combines the claims of all owners, if this owner may see them; see
 // Write.Inherits.
 func (a *Allocator) mergeAdd(w Write, pin, before, held clusterapi.Pin) clusterapi.Pin {
-	if !w.Merge {
+	switch {
+	case !w.Merge:
 		return pin
+	case before.Defined() && !before.ExpiredAt(a.now()):
+		pin = pinmerge.Add(pin, before)
+	case w.Inherits && held.Defined():
+		pin = pinmerge.AddToOthers(pin, held)
 	}
-	if !before.Defined() || before.ExpiredAt(a.now()) {
-		if !w.Inherits || !held.Defined() {
-			return withAutoName(pin, w.DefaultName)
-		}
-		before = clusterapi.PinWithOpts(pin.Cid,
-			clusterapi.PinOptions{Name: held.Name, Metadata: held.Metadata, ExpireAt: pin.ExpireAt})
-	}
-	pin = pinset.Strictest(pin, before)
-	pin.Metadata = mergedMetadata(before.Metadata, pin.Metadata)
-	if pin.Name != "" { // the user may choose the name that was automatic so far
-		pin.Metadata = withoutNameMark(pin.Metadata)
-	}
-	pin.Name = cmp.Or(pin.Name, before.Name)
-	return withAutoName(pin, w.DefaultName)
+	return pinmerge.WithAutoName(pin, w.DefaultName)
 }
 
 // decideEntry returns an entry in which the owner of ctx has the claim that decide returns. For a

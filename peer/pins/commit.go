@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -163,16 +164,7 @@ func (p *Pinset) withOptions(ctx context.Context, c clusterapi.Cid,
 		if from.Type != clusterapi.DataType {
 			return pin, badPin("a pin of type %s cannot be updated", from.Type)
 		}
-		if !from.Cid.Equals(c) {
-			from.Cid, from.PinUpdate = c, opts.PinUpdate
-		}
-		if opts.Name != "" {
-			from.Name, from.Metadata = opts.Name, withoutNameMark(from.Metadata)
-		}
-		if opts.ExpireAt.After(p.o.Now()) {
-			from.ExpireAt = opts.ExpireAt
-		}
-		return from, nil
+		return pinmerge.Update(from, pin, p.o.Now()), nil
 	}
 }
 

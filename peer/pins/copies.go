@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -91,7 +92,7 @@ func (a *Allocator) mergedClaim(ctx context.Context,
 			origin = pinset.OwnCopies
 		}
 	}
-	into.Pin = pinset.Strictest(into.Pin, other.Pin)
+	into.Pin = pinmerge.Strictest(into.Pin, other.Pin)
 	into.Copies = origin
 	return into, nil
 }

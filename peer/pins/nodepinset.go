@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -64,7 +65,7 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi
 		if err := checkMode(wanted, old.PinOf(authz.OwnerOf(ctx).Name)); err != nil {
 			return nil, err
 		}
-		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
+		wanted = pinmerge.Strictest(wanted, old.Pin) // other claims may need the whole DAG
 	}
 	w := writeOf(ctx)
 	if !stored && wanted.MaxDepth != 0 {
@@ -150,7 +151,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, entry pinset.Entry,
 	pin clusterapi.Pin) (await func(context.Context) error, err error) {
 	who := authz.OwnerOf(ctx)
-	wanted := pinset.Strictest(pin, entry.Pin)
+	wanted := pinmerge.Strictest(pin, entry.Pin)
 	// Prefer the holders of the earlier version, because they have most of the blocks.
 	wanted.Allocations = pin.Allocations
 	wanted.PinUpdate = pin.PinUpdate
@@ -188,11 +189,8 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 // existing pin except name, mode and expiry. This peer is preferred, because it has the blocks.
 func (p NodePinset) keepOptions(c clusterapi.Cid, mode clusterapi.PinMode, name string) decision {
 	return func(old clusterapi.Pin) (clusterapi.Pin, error) {
-		opts := old.PinOptions // zero if the owner has no pin yet
-		opts.Name, opts.Mode = name, mode
-		opts.ExpireAt = time.Time{}
-		opts.PinUpdate = clusterapi.CidUndef
-		pin := clusterapi.PinWithOpts(c, opts)
+		// old is zero if the owner has no pin yet.
+		pin := clusterapi.PinWithOpts(c, pinmerge.Repin(old.PinOptions, name, mode))
 		pin.Allocations = []peer.ID{p.o.ID}
 		return pin, nil
 	}
