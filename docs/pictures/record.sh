@@ -85,7 +85,7 @@ for day in $(seq 20); do head -c 500000 /dev/urandom >"holiday/day-$day.jpg"; do
 head -c 800000 /dev/urandom >report.pdf
 
 mkfifo keyboard # termtosvg stops at the end of its input
-termtosvg record demo.cast --screen-geometry 106x25 --command "$script scenes" <>keyboard
+termtosvg record demo.cast --screen-geometry 106x27 --command "$script scenes" <>keyboard
 test -e recorded
 termtosvg render demo.cast "$pictures/demo.svg" --template window_frame \
 	--min-frame-duration 80 --loop-delay 6000
@@ -97,5 +97,5 @@ sandbox=()
 chromium --headless "${sandbox[@]}" --disable-gpu --disable-quic --no-first-run --hide-scrollbars \
 	--disable-background-networking --disable-component-update --disable-sync \
 	--host-resolver-rules='MAP * ~NOTFOUND, EXCLUDE 127.0.0.1' --user-data-dir=browser \
-	--window-size=1200,640 --screenshot=console.png "$UNDERLAY_API/ui/" 2>browser.log
+	--window-size=1200,664 --screenshot=console.png "$UNDERLAY_API/ui/" 2>browser.log
 pngquant --force --strip --output "$pictures/console.png" console.png
