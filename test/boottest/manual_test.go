@@ -63,6 +63,7 @@ func (m *manual) whole() {
 func (m *manual) readme(p *docs.Page) {
 	h := m.laptop
 	p.Skip("it needs the source or the Internet", "git clone", "docker build")
+	p.Skip("it only names a benchmark", "ipfs files write", "ipfs name publish")
 	apt, _, _ := strings.Cut(p.Take("apt install"), "\nsudo dnf")
 	h.sh(strings.Replace(apt, "./bin/", "./", 1))
 	interrupt := h.terminal(p.Take("underlay dev"))
