@@ -22,6 +22,9 @@ nav:
       - docs/use/website.md
       - docs/use/s3-backups.md
       - docs/use/mirror.md
+      - docs/use/volunteer.md
+      - docs/use/publish-pins.md
+      - docs/use/come-back.md
       - docs/clients/README.md
   - Operate:
       - Install:

@@ -14,7 +14,7 @@ func (m *Mirror) rows() []Setting {
 	return []Setting{
 		fixed(&m.Source, "mirror.source", "", nil,
 			"Archive to mirror as a volunteer: an IPNS name, a DNSLink, a CID or the URL of a list. It "+
-				"changes some defaults. The flag may be shortened to --mirror. See docs/use/mirror.md."),
+				"changes some defaults. The flag may be shortened to --mirror. See docs/use/volunteer.md."),
 		fixed(&m.Part, "mirror.part", "", nil,
 			"Part of the archive to begin with, such as 2/5; empty: a random one."),
 	}

@@ -24,7 +24,7 @@ func TestComeBackPage(t *testing.T) {
 	for _, way := range testkit.Scaled([]string{"export"}, []string{"export", "network"}) {
 		for _, kind := range []string{"list", "root"} {
 			t.Run(way+"/"+kind, func(t *testing.T) {
-				a := &mirroredArchive{t: t, page: docs.ReadPage(t, "docs/use/mirror.md"),
+				a := &mirroredArchive{t: t, page: docs.ReadPage(t, "docs/use/come-back.md"),
 					home: t.TempDir(), isList: kind == "list", origin: startOrigin(t)}
 				a.publish()
 				a.startVolunteers()
@@ -117,7 +117,7 @@ func (a *mirroredArchive) publish() {
 
 func (a *mirroredArchive) startVolunteers() {
 	line := strings.NewReplacer("underlay daemon", "", "archive.example.org", a.name().IPNS,
-		"200GB", "3MB").Replace(a.page.Take("underlay daemon"))
+		"200GB", "3MB").Replace(docs.ReadPage(a.t, "docs/use/volunteer.md").Take("underlay daemon"))
 	for i, name := range []string{"ann", "ben"} {
 		flags := strings.Fields(fmt.Sprintf("%s --mirror-part %d/2", line, i+1))
 		a.volunteers = append(a.volunteers, startAlone(a.t, name, flags...))

@@ -19,7 +19,7 @@ func TestListAfterTheFirstToken(t *testing.T) {
 	const advice = "token create --scope=admin --for cluster owner"
 	for _, text := range []string{u.run("", "names", "export", "archive", "key").stderr,
 		u.must("token", "create", "--help"),
-		docs.ReadPage(t, "docs/use/mirror.md").Take("token create")} {
+		docs.ReadPage(t, "docs/use/come-back.md").Take("token create")} {
 		if !strings.Contains(text, advice) {
 			t.Errorf("%q is not in\n%s", advice, text)
 		}

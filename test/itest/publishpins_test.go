@@ -45,7 +45,7 @@ func testPublishPins(t *testing.T, c *Cluster) {
 	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + u.dir, "KUBO=" + Kubo(t),
 		"IPFS_PATH=" + k.repo, "SOURCE=" + source}
 	followStep(t, u.dir, env,
-		docs.Step{Block: docs.ReadPage(t, "docs/use/mirror.md").Take("ipfs get --output")})
+		docs.Step{Block: docs.ReadPage(t, "docs/use/publish-pins.md").Take("ipfs get --output")})
 	if got := k.run("pin", "ls"); !strings.Contains(got, first) || !strings.Contains(got, second) {
 		t.Errorf("kubo has pinned\n%s\nwant %s and %s", got, first, second)
 	}

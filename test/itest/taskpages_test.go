@@ -27,7 +27,8 @@ func TestTaskPages(t *testing.T) {
 		{"use/website", "curl", ""},
 		{"use/s3-backups", "restic", "mkdir documents; echo Dear >documents/letter"},
 		{"operate/move", "bash", "ipfs init; echo old | ipfs add"},
-		{"use/mirror", "jq", "ARCHIVE=$(echo scan | underlay add --quiet -)"},
+		{"use/mirror", "bash", "ARCHIVE=$(echo scan | underlay add --quiet -)"},
+		{"use/publish-pins", "bash", ""},
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			if _, err := exec.LookPath(page.tool); err != nil {
@@ -42,7 +43,7 @@ func TestTaskPages(t *testing.T) {
 			followStep(t, home, env, docs.Step{Block: page.prepare})
 			for _, step := range docs.ReadPage(t, "docs/"+page.name+".md").Steps() {
 				if strings.Contains(step.Block, "ipfs get --output") {
-					break // testPublishPins and TestComeBackPage run the rest
+					break // testPublishPins runs the rest
 				}
 				if !settingsBlock.MatchString(step.Block) {
 					step.Block, step.Output = local.Replace(step.Block), local.Replace(step.Output)
