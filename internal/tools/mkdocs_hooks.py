@@ -72,7 +72,7 @@ def on_page_markdown(markdown, **_):
 def on_post_build(config):
     """Limits the search to the manual and the README.
 
-    A result does not name its page, so an old line of the changelog would look like a current rule.
+    A result does not name its page, so a repaired fault in the changelog would look like a rule.
     """
     path = os.path.join(config["site_dir"], "search", "search_index.json")
     with open(path, encoding="utf-8") as file:

@@ -19,6 +19,15 @@ func readSection(t *testing.T, name, heading string) *docs.Page {
 	return docs.ParsePage(t, name, text)
 }
 
+// readWithout reads a page without one of its sections.
+func readWithout(t *testing.T, name, heading string) *docs.Page {
+	t.Helper()
+	text := string(testkit.ReadFile(t, filepath.Join(root, name)))
+	before, section, _ := strings.Cut(text, "## "+heading)
+	_, after, _ := strings.Cut(section, "\n## ")
+	return docs.ParsePage(t, name, before+after)
+}
+
 // compare checks that a block of a page has printed the output that the page shows below it.
 func (m *manual) compare(p *docs.Page, block, out string) {
 	m.t.Helper()

@@ -43,7 +43,7 @@ func TestManual(t *testing.T) {
 	m.otherDirectory(backup)
 	m.backups(backup)
 	m.runBook(alerts) // some of its commands need backups
-	m.upgrade(docs.ReadPage(t, "docs/operate/upgrade.md"))
+	m.upgrade(readWithout(t, "docs/operate/upgrade.md", "Steps for your release"))
 	repair := docs.ReadPage(t, "docs/operate/repair.md")
 	m.foreignData(repair)
 	m.lostMajority(repair)
