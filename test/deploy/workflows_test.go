@@ -5,6 +5,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -76,6 +77,31 @@ func TestWorkflowInstallsTheTools(t *testing.T) {
 	for _, name := range needed {
 		if !strings.Contains(installed, strings.Replace(name, "systemd-analyze", "systemd", 1)) {
 			t.Errorf("neither linux.yml nor .ci/run installs %s", name)
+		}
+	}
+}
+
+// Each part of the fault tests is in make fault, and has a weekly job or a reason for having none.
+func TestEveryFaultHasAJob(t *testing.T) {
+	text := source(t, ".github/workflows/faults.yml")
+	var workflow struct {
+		Jobs map[string]struct {
+			Strategy struct{ Matrix struct{ Target []string } }
+		}
+	}
+	decode(t, []byte(text), &workflow)
+	covered := workflow.Jobs["part"].Strategy.Matrix.Target
+	reason := regexp.MustCompile(`# Not run: (fault-[a-z0-9-]+), because \w`)
+	for _, match := range reason.FindAllStringSubmatch(text, -1) {
+		covered = append(covered, match[1])
+	}
+	target := regexp.MustCompile(`fault-[a-z0-9-]+`)
+	parts := target.FindAllString(run(t, "git", "grep", "-ohE", "^"+target.String()+":", "*.mk"), -1)
+	inMakeFault := target.FindAllString(source(t, "Makefile"), -1)
+	slices.Sort(parts)
+	for place, names := range map[string][]string{"faults.yml": covered, "make fault": inMakeFault} {
+		if slices.Sort(names); !slices.Equal(names, parts) {
+			t.Errorf("%s has %v, want the targets %v", place, names, parts)
 		}
 	}
 }
