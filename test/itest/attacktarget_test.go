@@ -59,7 +59,7 @@ func (x *Target) measure() {
 	x.t.Helper()
 	x.request(testkit.Scaled(100, 1000)) // warms up
 	x.calm = x.request(testkit.Scaled(200, 2000))
-	x.goroutines, x.resident = x.countGoroutines(), x.memory("VmRSS")
+	x.goroutines, x.resident = x.countGoroutines(), x.memoryMiB(x.t, "VmRSS")
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", x.PID), []byte("5"), 0); err != nil {
 		x.t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func (x *Target) Withstand(extraMiB int, attack func(ctx context.Context, ready 
 	if failure != nil {
 		x.t.Fatal(failure)
 	}
-	peak := x.memory("VmHWM")
+	peak := x.memoryMiB(x.t, "VmHWM")
 	x.t.Logf("resident memory: %d MiB before the attack, peak %d MiB", x.resident, peak)
 	if peak > x.resident+extraMiB {
 		x.t.Errorf("the attack took %d MiB of memory, want at most %d", peak-x.resident, extraMiB)
@@ -161,20 +161,20 @@ func (x *Target) countGoroutines() (n int) {
 	return n
 }
 
-// memory returns a field of /proc/PID/status in MiB.
-func (x *Target) memory(field string) int {
-	x.t.Helper()
-	raw := testkit.ReadFile(x.t, fmt.Sprintf("/proc/%d/status", x.PID))
+// memoryMiB returns a field of /proc/PID/status in MiB.
+func (p *Peer) memoryMiB(t testing.TB, field string) int {
+	t.Helper()
+	raw := testkit.ReadFile(t, fmt.Sprintf("/proc/%d/status", p.PID))
 	for line := range strings.Lines(string(raw)) {
 		if rest, ok := strings.CutPrefix(line, field+":"); ok {
 			kib, err := strconv.Atoi(strings.Fields(rest)[0])
 			if err != nil {
-				x.t.Fatal(err)
+				t.Fatal(err)
 			}
 			return kib >> 10
 		}
 	}
-	x.t.Fatalf("/proc/%d/status has no field %s", x.PID, field)
+	t.Fatalf("/proc/%d/status has no field %s", p.PID, field)
 	return 0
 }
 

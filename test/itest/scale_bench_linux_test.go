@@ -15,7 +15,8 @@ import (
 )
 
 // BenchmarkOldCluster fills a peer of the previous release, and measures it before and after its
-// upgrade. docs/benchmarks.md has the method, and bench/README.md the variables.
+// upgrade, or only a peer of this release. docs/benchmarks.md has the method, and bench/README.md
+// the variables.
 func BenchmarkOldCluster(b *testing.B) {
 	if interfaces, err := net.Interfaces(); err != nil || len(interfaces) > 1 {
 		b.Skip("it turns the public network on, so it needs a network namespace: make bench-old")
@@ -24,11 +25,14 @@ func BenchmarkOldCluster(b *testing.B) {
 		pins, err := strconv.Atoi(field)
 		testkit.Must(b, err)
 		b.Run(field, func(b *testing.B) {
-			c := newLargeCluster(b, Previous(b))
-			c.fill(pins)
-			m := &scaleMeter{largeCluster: c, release: releases.Previous}
-			m.measureOnePeer()
-			m.upgrade()
+			var m *scaleMeter
+			if strings.Contains(benchSetting("BENCH_SIDES", "previous"), "previous") {
+				m = newScaleMeter(newLargeCluster(b, Previous(b)), releases.Previous, pins)
+				m.measureOnePeer()
+				m.upgrade()
+			} else {
+				m = newScaleMeter(newLargeCluster(b, ""), "underlay", pins)
+			}
 			m.measureOnePeer()
 			m.ifSelected("unavailable", m.measureUnavailable)
 			b.ReportMetric(0, "ns/op") // hides a meaningless figure
@@ -48,6 +52,25 @@ type scaleMeter struct {
 	*largeCluster
 	release string
 	removed int // the pins with lower numbers are removed
+}
+
+// newScaleMeter fills a cluster, and prints what that has cost.
+func newScaleMeter(c *largeCluster, release string, pins int) *scaleMeter {
+	c.fill(pins)
+	m := &scaleMeter{largeCluster: c, release: release}
+	m.printUse("the load")
+	m.print("the data directory: MB", m.bytesBelow(m.first.dir)/1e6)
+	return m
+}
+
+// printUse prints what the first peer uses from its start until it rests.
+func (m *scaleMeter) printUse(work string) {
+	m.print(work+", until rest: processor s", m.awaitRest(m.first))
+	m.printPeak(work)
+}
+
+func (m *scaleMeter) printPeak(work string) {
+	m.print(work+": most resident MiB", float64(m.first.memoryMiB(m.t, "VmHWM")))
 }
 
 func (m *scaleMeter) print(row string, value float64) {
@@ -76,7 +99,7 @@ func (m *scaleMeter) upgrade() {
 	m.Stop(m.first)
 	m.program, m.first.program, m.user.exe, m.release = "", "", Underlay(m.t), "underlay"
 	m.start(m.first)
-	m.print("the upgrade, until rest: processor s", m.awaitRest(m.first))
+	m.printUse("the upgrade")
 }
 
 // busy returns the processor seconds of a peer since its start.
@@ -124,7 +147,7 @@ func secondsOf(f func()) float64 {
 func (m *scaleMeter) measureRestarts() {
 	status := m.smallJobs()[0].do
 	m.restartWith()
-	m.print("a clean restart, until rest: processor s", m.awaitRest(m.first))
+	m.printUse("a clean restart")
 	m.print("status after a clean restart: s", leastOf(func() float64 {
 		m.restartWith()
 		return secondsOf(status)
@@ -133,7 +156,7 @@ func (m *scaleMeter) measureRestarts() {
 	m.Kill(m.first)
 	m.start(m.first)
 	m.print("status after a crash: s", secondsOf(status))
-	m.awaitRest(m.first)
+	m.printUse("a crash")
 }
 
 // leastOf returns the least seconds of several runs, or those of one slow run.
@@ -155,4 +178,5 @@ func (m *scaleMeter) measureCollection() {
 	before := m.busy(m.first)
 	m.user.must("--api", m.first.API, "gc")
 	m.print("a collection: processor s", m.busy(m.first)-before)
+	m.printPeak("the last start and a collection")
 }
