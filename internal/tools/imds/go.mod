@@ -1,7 +1,7 @@
 // The stand-in for the metadata service of EC2 that tests ask, apart from our own dependencies and from those of the other tools.
 module github.com/underlay/underlay/internal/tools/imds
 
-go 1.26
+go 1.27.0
 
 tool github.com/aws/amazon-ec2-metadata-mock/cmd/ec2-metadata-mock
 
