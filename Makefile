@@ -1,7 +1,7 @@
 # The everyday targets. The included files have the others, which `make help-all` lists.
 .DEFAULT_GOAL := help
 SHELL := bash
-# Go 1.26 has known vulnerabilities in HTTP/2.
+# The toolchain of go.mod, also where a distribution has turned its choice off.
 export GOTOOLCHAIN := go1.27.5
 # Go switches to a toolchain only if it may verify it, which some distributions turn off.
 ifeq ($(shell cd / && GOTOOLCHAIN=local go env GOSUMDB 2>/dev/null),off)

@@ -30,7 +30,7 @@ fault-clusters: build ## the cluster tests with large inputs and many kills, upg
 	$(FAULT) -parallel 1 -timeout 240m -skip '^TestFaultsFromOutside$$|$(SHAPES)|$(DISKS)|$(LINE_TESTS)' ./test/itest
 fault-disks: build ## disks that hang, turn read-only or slow, and folders that come back older (root, strace)
 	$(FAULT) -parallel 2 -timeout 60m -run '$(DISKS)' ./test/itest
-fault-lines: build ## Helia, kubo, rclone, the AWS CLI and restic on a line of 8 Mbit/s, and paused adds (root, Node 22)
+fault-lines: build ## Helia, kubo, rclone, the AWS CLI and restic on a line of 8 Mbit/s, and paused adds (root, Node)
 	$(FAULT) -parallel 3 -timeout 60m -run '$(LINE_TESTS)' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest

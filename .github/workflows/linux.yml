@@ -31,7 +31,7 @@ jobs:
       # The clone belongs to the runner's user. A system setting also holds in tests that change HOME.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
-        with: {node-version: 22}
+        with: {node-version: 26}
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - uses: actions/cache@v5

@@ -94,10 +94,6 @@ func (row lineRow) play(t *testing.T) {
 		testkit.Program(t, row.needs, row.needs)
 	}
 	if row.needs == "node" {
-		major, _ := strconv.Atoi(r.run(r.home, "node -p 'parseInt(process.versions.node)'"))
-		if major < 22 {
-			t.Skip("Helia needs Node 22 or later; conda-forge has it as nodejs")
-		}
 		helia := testkit.NPMInstall(t, "testdata/helia", "package.json", "fetch.mjs")
 		r.env = append(r.env, "HELIA="+helia)
 	}

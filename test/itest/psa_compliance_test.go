@@ -44,7 +44,8 @@ func TestPinningServiceCompliance(t *testing.T) {
 func checkCompliance(t *testing.T, checker, host, service, token string) {
 	t.Helper()
 	service = strings.Replace(service, "127.0.0.1", host, 1)
-	cmd := exec.Command("node", filepath.Join(checker, "src", "index.js"), "-s", service, token)
+	cmd := exec.Command("node", "--require", "./testdata/compliance/util.cjs",
+		filepath.Join(checker, "src", "index.js"), "-s", service, token)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -39,7 +39,8 @@ func nodeModules(t testing.TB, npm, dir string) string {
 		t.Fatal(err)
 	}
 	cached, err := Cached(fmt.Sprintf("npm-%.6x", sha256.Sum256(manifest)), func(path string) error {
-		cmd := exec.Command(npm, "install", "--no-audit", "--no-fund", "--ignore-scripts")
+		cmd := exec.Command(npm, "install", "--no-audit", "--no-fund", "--ignore-scripts",
+			"--engine-strict")
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("npm install: %w\n%s", err, out)
