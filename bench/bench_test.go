@@ -21,7 +21,7 @@ const (
 func BenchmarkPins(b *testing.B) {
 	rounds, kills := intSetting(b, roundsVariable, 3), intSetting(b, killsVariable, 5)
 	loadPlugins(b)
-	for _, field := range strings.Split(setting(existingVariable, "10000"), ",") {
+	for field := range strings.SplitSeq(setting(existingVariable, "10000"), ",") {
 		existing, err := strconv.Atoi(field)
 		if err != nil || existing < 1 {
 			b.Fatalf("%s: got %q, want a positive number of pins", existingVariable, field)

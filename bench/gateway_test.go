@@ -243,7 +243,7 @@ func awaitServer(b *testing.B, address string, p *stock.Process) {
 func children(b *testing.B, pid int) (pids []int) {
 	b.Helper()
 	raw := testkit.ReadFile(b, fmt.Sprintf("/proc/%[1]d/task/%[1]d/children", pid))
-	for _, field := range strings.Fields(string(raw)) {
+	for field := range strings.FieldsSeq(string(raw)) {
 		child, err := strconv.Atoi(field)
 		if err != nil {
 			b.Fatal(err)

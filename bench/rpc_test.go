@@ -33,7 +33,7 @@ func BenchmarkRPC(b *testing.B) {
 func compareRPC(b *testing.B, rounds int) {
 	var sides []*side
 	existing := inlineCIDs(1)
-	for _, name := range strings.Split(setting(sidesVariable, "stock,underlay"), ",") {
+	for name := range strings.SplitSeq(setting(sidesVariable, "stock,underlay"), ",") {
 		start := map[string]func(*testing.B, []string) *side{"stock": startStock,
 			"underlay": startOurs}[name]
 		if start == nil {

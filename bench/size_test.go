@@ -58,7 +58,7 @@ func BenchmarkSize(b *testing.B) {
 	sides := listSetting(b, sidesVariable, "stock,underlay")
 	limitMemory(b)
 	loadPlugins(b)
-	for _, field := range strings.Split(setting(blocksVariable, "200000,2000000"), ",") {
+	for field := range strings.SplitSeq(setting(blocksVariable, "200000,2000000"), ",") {
 		blocks, err := strconv.Atoi(field)
 		if err != nil || blocks < garbageShare*fileBlocks {
 			b.Fatalf("%s: got %q, want at least %d", blocksVariable, field, garbageShare*fileBlocks)

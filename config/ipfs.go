@@ -154,8 +154,7 @@ func (m *merger) decode(dst reflect.Value, value any, path string) {
 		return
 	}
 	if err := json.Unmarshal(data, dst.Addr().Interface()); err != nil {
-		var wrong *json.UnmarshalTypeError
-		if errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 			m.faults.add(path, "must be %s, not %s", describeType(wrong.Type), jsonKind(wrong.Value))
 			return
 		}

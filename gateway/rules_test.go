@@ -19,7 +19,7 @@ func asScript() []string { return []string{"Accept", "*/*", "Sec-Fetch-Dest", "s
 // texts returns a website whose files have their own paths as text, such as <a/b.html>.
 func texts(paths string, more ...string) map[string]string {
 	all := make(map[string]string)
-	for _, at := range strings.Fields(paths) {
+	for at := range strings.FieldsSeq(paths) {
 		all[at] = "<" + at + ">"
 	}
 	for i := 0; i < len(more); i += 2 {

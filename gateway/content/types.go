@@ -34,7 +34,7 @@ var types = sync.OnceValue(func() map[string]string {
 	table := make(map[string]string)
 	for line := range strings.Lines(typesFile) {
 		if extensions, kind, ok := strings.Cut(strings.TrimSpace(line), " = "); ok {
-			for _, extension := range strings.Fields(extensions) {
+			for extension := range strings.FieldsSeq(extensions) {
 				table["."+extension] = kind
 			}
 		}

@@ -45,7 +45,7 @@ func askThrough(transport *http.Transport, url string) (*http.Response, string, 
 func TestResponseThatIsTooLong(t *testing.T) {
 	s := httptest.NewServer(withLimits(bounds{MaxResponseSize: 10}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			for _, part := range strings.Split(r.URL.Path[1:], "-") {
+			for part := range strings.SplitSeq(r.URL.Path[1:], "-") {
 				if _, err := io.WriteString(w, part); err != nil {
 					return
 				}

@@ -203,7 +203,7 @@ func TestDoubtfulCommentsGetAWarning(t *testing.T) {
 
 func TestHashedNames(t *testing.T) {
 	hugo := strings.Repeat("0f3a", 16)
-	for _, path := range strings.Fields(`
+	for path := range strings.FieldsSeq(`
 		/assets/index-BY5VS53Q.js /assets/About-D_x-9kqa.css /assets/a-Bxqzjkwe.js /app/a-DiwrgTda.js
 		/assets/logo-CHdo91hT.svg /assets/index.4be1c07a.js /assets/guide.md.Cq8zT1kd.lean.js
 		/main.8e0d62a03a1b2c3d4e5f.js /static/js/787.28461093.chunk.js /8e0d62a03a1b2c3d4e5f.png
@@ -215,7 +215,7 @@ func TestHashedNames(t *testing.T) {
 			t.Errorf("%s does not count as hashed", path)
 		}
 	}
-	for _, path := range strings.Fields(`
+	for path := range strings.FieldsSeq(`
 		/report-20240101.pdf /assets/report-BY5VS53Q.pdf /assets/page-BY5VS53Q.html
 		/assets/index-BY5VS53Q.js.map /_next/data/k3Jd-x/post.json /search.` + hugo + `.json
 		/assets/photo-20240101.jpg /assets/scan-Passport.png /assets/trip-IMG_1234.jpg

@@ -148,19 +148,19 @@ func ignoreNotFound(err error) error {
 
 // tagged returns the machines with the given tags, each with one peer on the same port.
 func (p *Places) tagged(text string) (lookupFunc, error) {
-	at := strings.LastIndex(text, ":")
-	if at < 0 {
+	pairs, portText, found := strings.CutLast(text, ":")
+	if !found {
 		return nil, errors.New("must be ec2:TAG=VALUE,...:PORT")
 	}
 	tags := make(map[string]string)
-	for pair := range strings.SplitSeq(text[:at], ",") {
+	for pair := range strings.SplitSeq(pairs, ",") {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || key == "" || value == "" {
 			return nil, fmt.Errorf("must be ec2:TAG=VALUE,...:PORT; %q is not a tag with a value", pair)
 		}
 		tags[key] = value
 	}
-	return withPort(text[at+1:], func(ctx context.Context) ([]string, error) {
+	return withPort(portText, func(ctx context.Context) ([]string, error) {
 		return p.instances.Tagged(ctx, tags)
 	})
 }

@@ -44,12 +44,12 @@ type Pod struct {
 // ParsePod splits the name of a pod, such as underlay-2. It returns false for a name of another
 // form.
 func ParsePod(name string) (Pod, bool) {
-	dash := strings.LastIndex(name, "-")
-	number, err := strconv.ParseUint(name[dash+1:], 10, 31)
-	if dash < 1 || err != nil {
+	set, suffix, _ := strings.CutLast(name, "-")
+	number, err := strconv.ParseUint(suffix, 10, 31)
+	if set == "" || err != nil {
 		return Pod{}, false
 	}
-	return Pod{Set: name[:dash], Number: int(number)}, true
+	return Pod{Set: set, Number: int(number)}, true
 }
 
 // StatefulSet is the state of a StatefulSet.

@@ -37,6 +37,6 @@ func Host(text string) (host string, ok bool) {
 	text = strings.TrimPrefix(strings.TrimPrefix(strings.TrimSpace(text), "https://"), "http://")
 	host, err := idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true)).
 		ToASCII(strings.TrimRight(text, "./"))
-	last := strings.LastIndex(host, ".")
-	return host, err == nil && last > 0 && strings.ContainsFunc(host[last:], unicode.IsLetter)
+	rest, top, _ := strings.CutLast(host, ".")
+	return host, err == nil && rest != "" && strings.ContainsFunc(top, unicode.IsLetter)
 }

@@ -217,10 +217,10 @@ func (t *Table) command(p string) (name string, known bool) {
 		if _, ok := t.commands[p]; ok {
 			return p, true
 		}
-		cut := strings.LastIndexByte(p, '/')
-		if cut < 0 {
+		parent, _, found := strings.CutLast(p, "/")
+		if !found {
 			return "", false
 		}
-		p = p[:cut]
+		p = parent
 	}
 }
