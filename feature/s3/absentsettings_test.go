@@ -37,10 +37,13 @@ func testAbsentSettings(c caller) {
 	c.do("GET ?notification").denied()
 }
 
+// retentionTime is the form of a time in a retention, as in AWS.
+const retentionTime = "2006-01-02T15:04:05.000Z"
+
 // Some clients check the root element of a document.
 func testRoots(c caller) {
 	c = c.withNewBucket("-locked", "X-Amz-Bucket-Object-Lock-Enabled: true")
-	until := time.Now().UTC().Add(time.Hour).Format(time.RFC3339)
+	until := time.Now().UTC().Add(time.Hour).Format(retentionTime)
 	c.put("a", hello, "X-Amz-Object-Lock-Legal-Hold: ON", "X-Amz-Object-Lock-Mode: GOVERNANCE",
 		"X-Amz-Object-Lock-Retain-Until-Date: "+until)
 	c.setPolicy(rule("Allow", "bob", "GetObject", "/*"))

@@ -45,7 +45,7 @@ func parsedACL(b *buckets.Bucket) (auth.ACL, error) {
 	return acl, nil
 }
 
-func aclOf(_ *call, b *buckets.Bucket) ([]byte, error) {
+func aclOf(b *buckets.Bucket) ([]byte, error) {
 	acl, err := parsedACL(b)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func aclOf(_ *call, b *buckets.Bucket) ([]byte, error) {
 }
 
 func (store) GetBucketAcl(ctx context.Context, in *s3.GetBucketAclInput) ([]byte, error) {
-	return withBucket(ctx, *in.Bucket, aclOf)
+	return withBucket(ctx, *in.Bucket, (*call).enforcedACL)
 }
 
 func (store) PutBucketAcl(ctx context.Context, name string, acl []byte) error {
@@ -75,7 +75,7 @@ func (store) GetObjectAcl(ctx context.Context,
 		if _, err := c.object(b, *in.Key, c.query("versionId")); err != nil {
 			return err
 		}
-		stored, err := aclOf(c, b)
+		stored, err := aclOf(b)
 		if err != nil {
 			return err
 		}

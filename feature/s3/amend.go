@@ -11,6 +11,7 @@ import (
 	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3log"
+	"github.com/versity/versitygw/s3response"
 )
 
 // resultRecorder records versitygw's result for a request.
@@ -27,6 +28,7 @@ func routeAndAmend(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
 	c.fiberCtx = ctx
 	defer c.dropBody()
+	c.hideAnonymousLock()
 	if err := ctx.Next(); err != nil {
 		return err
 	}
@@ -53,78 +55,111 @@ func (c *call) dropBody() {
 	c.body.from = http.NoBody
 }
 
-// amendment returns the controller that replaces versitygw's response, or nil. In all these cases
-// versitygw has checked the signature.
+// amendment returns the controller that replaces versitygw's response, or nil.
 func (c *call) amendment() controllers.Controller {
-	failedWith := func(code s3err.ErrorCode) bool {
-		return errors.Is(c.routeErr, s3err.GetAPIError(code))
+	switch {
+	case c.action == metrics.ActionCreateBucket:
+		return c.retryCreateBucket()
+	case c.failedWith(s3err.ErrAnonymousGetObjectAttributes):
+		return c.serveAnonymousAttributes
+	case !c.isRouted(): // the signature or the body may be unchecked
+		return nil
+	case c.routeErr == nil:
+		return c.amendSuccess()
 	}
+	return c.amendRefusal()
+}
+
+func (c *call) failedWith(code s3err.ErrorCode) bool {
+	return errors.Is(c.routeErr, s3err.GetAPIError(code))
+}
+
+// refusedAs returns the error in versitygw's response. It is zero if that is no S3 error.
+func (c *call) refusedAs() s3err.APIError {
+	if refused, ok := errors.AsType[s3err.S3Error](c.routeErr); ok {
+		return refused.BaseError()
+	}
+	return s3err.APIError{}
+}
+
+func (c *call) amendSuccess() controllers.Controller {
+	switch documents := c.firstBucket.Documents; {
+	case c.action == metrics.ActionGetBucketAcl:
+		return c.showACL()
+	case c.action == metrics.ActionGetBucketPolicy, // without the statements that the peer adds
+		c.action == metrics.ActionGetBucketPolicyStatus && documents[docPolicy] == "":
+		return c.showPolicy()
+	case c.action == metrics.ActionGetBucketCors && documents[docCORS] == "": // not the cluster's
+		return c.showCORS()
+	case c.reply != nil:
+		return replyWith(c.reply, nil)
+	}
+	return nil
+}
+
+// amendRefusal amends a refusal by versitygw's controller, which may not have authorized the
+// request.
+func (c *call) amendRefusal() controllers.Controller {
 	switch c.action {
 	case metrics.ActionGetBucketLifecycleConfiguration, metrics.ActionPutBucketLifecycleConfiguration,
 		metrics.ActionDeleteBucketLifecycle:
-		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
+		if c.failedWith(s3err.ErrNotImplemented) {
 			return c.serveSetting(c.lifecycle())
 		}
 	case metrics.ActionGetBucketEncryption, metrics.ActionPutBucketEncryption,
 		metrics.ActionDeleteBucketEncryption, metrics.ActionGetPublicAccessBlock,
 		metrics.ActionPutPublicAccessBlock, metrics.ActionDeletePublicAccessBlock:
-		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
+		if c.failedWith(s3err.ErrNotImplemented) {
 			return c.serveSetting(c.privacySetting())
 		}
-	case metrics.ActionCreateBucket:
-		return c.retryCreateBucket()
 	case metrics.ActionPutBucketAcl:
 		if isAboutGrantee(c.routeErr) {
 			return c.withBareGrantees(c.controllers.PutBucketAcl)
 		}
-	case metrics.ActionGetBucketPolicy: // without the owner's statement
-		if c.routeErr == nil {
-			return c.showPolicy()
-		}
 	case metrics.ActionPutBucketPolicy:
-		if refused, ok := errors.AsType[s3err.APIError](c.routeErr); ok &&
-			refused.Code == malformedPolicy {
+		if c.refusedAs().Code == malformedPolicy {
 			return c.retryPutPolicy()
 		}
-	case metrics.ActionGetBucketCors: // faulty rules can be read, and the cluster's cannot
-		if failedWith(s3err.ErrNoSuchCORSConfiguration) ||
-			c.routeErr == nil && c.firstBucket.Documents[docCORS] == "" {
-			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docCORS,
-				s3err.ErrNoSuchCORSConfiguration))
+	case metrics.ActionGetBucketCors: // faulty rules can be read
+		if c.failedWith(s3err.ErrNoSuchCORSConfiguration) {
+			return c.showCORS()
 		}
-	case metrics.ActionGetObjectRetention:
-		if c.routeErr == nil {
-			return c.renameRetention()
+	case metrics.ActionPutBucketCors:
+		if c.refusedAs().Code == "InvalidRequest" {
+			return c.retryPutCORS()
 		}
 	case metrics.ActionPutObjectRetention:
 		if c.liftsRetention() {
 			return c.liftRetention
 		}
+	case metrics.ActionGetObjectAttributes:
+		if c.refusedAs().Code == "AccessDenied" {
+			return c.serveAttributes
+		}
 	case metrics.ActionDeleteObjects:
-		if c.routeErr == nil {
-			return c.dropSuccesses()
+		if c.failedWith(s3err.ErrMalformedXML) && c.deletesNothing() {
+			return replyWith(s3response.DeleteResult{}, nil)
 		}
 	}
-	if c.reply != nil && c.routeErr == nil {
-		return replyWith(c.reply, nil)
-	}
-	if c.acl().Owner != "" && failedWith(s3err.ErrNotImplemented) {
+	if c.failedWith(s3err.ErrNotImplemented) {
 		return c.absentSetting()
 	}
 	return nil
 }
 
 // retryCreateBucket amends the refusal of a new bucket for its ACL or its region, or returns nil.
+// versitygw has checked the signature before it finds either.
 func (c *call) retryCreateBucket() controllers.Controller {
-	_, elsewhere := errors.AsType[s3err.InvalidLocationConstraintError](c.routeErr)
+	code := c.refusedAs().Code
+	elsewhere := code == "InvalidLocationConstraint" || code == "IllegalLocationConstraintException"
 	switch {
-	case errors.Is(c.routeErr, s3err.GetAPIError(s3err.ErrInvalidBucketAclWithObjectOwnership)) &&
+	case c.failedWith(s3err.ErrInvalidBucketAclWithObjectOwnership) &&
 		c.r.Header.Get(ownershipHeader) == "": // an ACL turns ACLs on, unless the request turns them off
 		c.fast.Request.Header.Set(ownershipHeader, string(types.ObjectOwnershipBucketOwnerPreferred))
 	case !elsewhere && !isAboutGrantee(c.routeErr):
 		return nil
 	}
-	c.dropLocation()
+	c.allowLocation()
 	return c.withBareGrantees(c.controllers.CreateBucket)
 }
 

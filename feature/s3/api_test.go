@@ -70,6 +70,16 @@ func TestAPI(t *testing.T) {
 		"own-cid":            testOwnCid,
 		"link-targets":       testLinkTargets,
 		"retention-race":     testRetentionRace,
+		"granted-actions":    testGrantedActions,
+		"version-rights":     testVersionRights,
+		"attribute-rights":   testAttributeRights,
+		"locked-uploads":     testLockedUploads,
+		"lenient-requests":   testLenientRequests,
+		"large-policies":     testLargePolicies,
+		"signed-settings":    testSignedSettings,
+		"failed-body":        testFailedBody,
+		"adjusted-forms":     testAdjustedForms,
+		"policy-over-grants": testPolicyReplacesGrants,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

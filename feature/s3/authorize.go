@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
@@ -28,16 +27,18 @@ func (f fixedPolicy) GetBucketPolicy(context.Context, string) ([]byte, error) {
 
 func (c *call) isAnonymous() bool { return utils.ContextKeyPublicBucket.IsSet(c.fiberCtx) }
 
-// authorize authorizes an action on an object. An ACL allows it if it grants the permission.
+// authorize authorizes an action on an object. A public ACL allows an anonymous one if it grants
+// the permission.
 func (c *call) authorize(b *buckets.Bucket, key string, action auth.Action,
 	by auth.Permission) error {
+	if !c.isAnonymous() {
+		return auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acc: c.account(),
+			Acl: auth.ACL{Owner: principal(b.Account)}, Bucket: b.Name, Object: key,
+			Actions: []auth.Action{action}})
+	}
 	acl, err := parsedACL(b)
 	if err != nil {
 		return err
-	}
-	if !c.isAnonymous() {
-		return auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acl: acl, Acc: c.account(),
-			AclPermission: by, Bucket: b.Name, Object: key, Actions: []auth.Action{action}})
 	}
 	// versitygw needs a list, even an empty one.
 	statements := append([]any{}, statementsFor(b, "")...)
@@ -48,20 +49,16 @@ func (c *call) authorize(b *buckets.Bucket, key string, action auth.Action,
 	if err != nil {
 		return err
 	}
-	return auth.VerifyPublicAccess(c.fiberCtx, fixedPolicy{policy: policy}, action, by, b.Name, key)
+	return auth.VerifyPublicAccess(c.fiberCtx, fixedPolicy{policy: policy}, []auth.Action{action}, by,
+		b.Name, key)
 }
 
-// mayUseVersion authorizes a request with the parameter versionId, for the action on a version.
-// versitygw has checked an anonymous request only for the latest version. It has checked a signed
-// one only for a version, although an empty parameter means the latest.
+// mayUseVersion authorizes an anonymous request for a version, which also needs the action on the
+// latest version. versitygw has checked only the action on a version.
 func mayUseVersion(ctx context.Context, name, key string, action auth.Action) error {
 	return onBucket(ctx, name, func(c *call, b *buckets.Bucket) error {
-		named := c.query("versionId") != ""
-		if !c.fast.QueryArgs().Has("versionId") || named != c.isAnonymous() {
-			return nil // versitygw has checked the right action
-		}
-		if !named {
-			action = auth.Action(strings.Replace(string(action), "Version", "", 1))
+		if !c.isAnonymous() || c.query("versionId") == "" {
+			return nil
 		}
 		if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
 			return c.authorize(b, key, action, auth.PermissionRead)
@@ -101,11 +98,11 @@ func (c *call) checkConditionKeys() error {
 	return nil
 }
 
-// mayConfigure authorizes an action on a setting that versitygw does not implement.
+// mayConfigure authorizes an action on a setting that versitygw's controller does not serve.
 func (c *call) mayConfigure(action auth.Action) error {
 	name := c.firstBucket.Name
 	return c.translate(auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acl: c.acl(),
-		Acc: c.account(), AclPermission: auth.PermissionFullControl, Bucket: name,
+		Acc: c.account(), Bucket: name,
 		Actions: []auth.Action{action}, IsPublicRequest: c.isAnonymous()}), name)
 }
 
@@ -124,11 +121,10 @@ func (c *call) mayGiveACL(b *buckets.Bucket, key string) error {
 		Acc: c.account(), Bucket: b.Name, Object: key, Actions: []auth.Action{auth.PutObjectAclAction}})
 }
 
-// mayUpload authorizes an upload. versitygw has not checked the key of a form, or the tags and
-// the lock of a form or an anonymous upload.
+// mayUpload authorizes an upload. versitygw has not seen all fields of a form, or the lock of an
+// anonymous upload.
 func (c *call) mayUpload(b *buckets.Bucket, o buckets.Object) error {
-	c.knowsFormKey = c.formFields() != nil
-	if !c.knowsFormKey && !c.isAnonymous() {
+	if c.formFields() == nil && !c.isAnonymous() {
 		return nil
 	}
 	for action, needed := range map[auth.Action]bool{

@@ -48,7 +48,8 @@ type call struct {
 
 	retentions map[versionID]buckets.Lock // the retentions that versitygw has read
 
-	knowsFormKey    bool // versitygw has passed a form on, after checking it without its key
+	encodingType encoding // of a list; adjustQuery takes it out of the URL
+
 	hasMeteredPlace bool // the call counts in Handler.meteredReads
 }
 
@@ -136,7 +137,7 @@ func (c *call) isSimpleWrite() bool {
 		return false
 	}
 	return c.operation() == c.r.Method+" object" && !c.fast.QueryArgs().Has("versionId") &&
-		c.fiberCtx.Get("X-Amz-Copy-Source") == ""
+		c.fiberCtx.Get(copySourceHeader) == ""
 }
 
 // withBucket runs an operation on a bucket, and translates its error.
@@ -196,7 +197,7 @@ func text(s *string) string { return backend.GetStringFromPtr(s) }
 // optional returns nil for the empty string.
 func optional(s string) *string { return backend.GetPtrFromString(s) }
 
-// acl returns the ACL of the request's bucket. It is zero until versitygw has checked the
+// acl returns the enforcedACL of the request's bucket. It is zero until versitygw has checked the
 // signature.
 func (c *call) acl() auth.ACL {
 	acl, _ := c.fast.UserValue(string(utils.ContextKeyParsedAcl)).(auth.ACL)

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/minio/crc64nvme"
 	"github.com/versity/versitygw/s3api/middlewares"
 	"github.com/versity/versitygw/s3api/utils"
 
@@ -82,11 +81,6 @@ func checksummedBody(in any, content io.Reader) (checksumReader, error) {
 
 // computeChecksum returns content with a checksum that the peer computes, and does not verify.
 func computeChecksum(content io.Reader, algorithm string) (checksumReader, error) {
-	if algorithm == defaultChecksum { // versitygw's CRC is slow: half the time of the ETag's MD5
-		hash := crc64nvme.New()
-		sum := func() string { return utils.Base64SumString(hash.Sum(nil)) }
-		return checksumReader{io.TeeReader(content, hash), algorithm, sum}, nil
-	}
 	r, err := utils.NewHashReader(content, "", hashType(algorithm))
 	if err != nil {
 		return checksumReader{}, err

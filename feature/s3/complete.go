@@ -59,7 +59,7 @@ func (c *call) complete(b *buckets.Bucket,
 	if err != nil {
 		return o, err
 	}
-	tag, err := backend.ComputeMultipartETagFromPartETags(in.MultipartUpload.Parts)
+	tag, err := backend.ComputeMultipartETagFromPartETags(u.ID, in.MultipartUpload.Parts)
 	if err != nil {
 		return o, err
 	}
@@ -92,7 +92,7 @@ func namedParts(u buckets.Upload, stored []buckets.Part, in *s3.CompleteMultipar
 			return nil, s3err.GetInvalidArgumentErr(s3err.InvalidArgCompleteMpPartNumber,
 				fmt.Sprint(*want.PartNumber))
 		case i > 0 && *want.PartNumber <= parts[i-1].Number:
-			return nil, s3err.GetAPIError(s3err.ErrInvalidPartOrder)
+			return nil, s3err.GetInvalidPartOrderErr(u.ID)
 		}
 		at, found := slices.BinarySearchFunc(stored, *want.PartNumber,
 			func(p buckets.Part, number int32) int { return cmp.Compare(p.Number, number) })

@@ -127,6 +127,9 @@ type clientConn struct {
 func (c clientConn) RemoteAddr() net.Addr          { return c.from }
 func (clientConn) SetReadDeadline(time.Time) error { return nil }
 
+// Read returns nothing. versitygw drains the connection after a body has failed.
+func (clientConn) Read([]byte) (int, error) { return 0, io.EOF }
+
 type tlsClientConn struct{ net.Conn }
 
 func (tlsClientConn) Handshake() error                     { return nil }

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"maps"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -21,25 +19,13 @@ import (
 // copySource returns the version that a copy reads, and its bucket.
 func (c *call) copySource(source, owner *string,
 	when backend.PreConditions) (b *buckets.Bucket, o buckets.Object, err error) {
-	// Split before decoding, because a decoded key may contain the separator.
-	path, version, versioned := strings.Cut(text(source), versionQuery)
-	if versioned && version == "" { // versitygw has authorized another key
-		return nil, o, buckets.ErrBadID
-	}
-	path, err = url.QueryUnescape(path)
+	name, key, version, err := backend.ParseCopySource(text(source))
 	if err != nil {
 		return nil, o, err
 	}
-	name, key, _ := strings.Cut(path, "/")
 	b, err = c.bucket(name)
 	if err != nil {
 		return nil, o, err
-	}
-	if version != "" { // versitygw has taken the version for a part of the key
-		err := c.mayOnVersion(b, key, version, auth.GetObjectVersionAction, auth.PermissionRead)
-		if err != nil {
-			return nil, o, err
-		}
 	}
 	o, err = b.Get(c.ctx, key, version)
 	switch {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3api/middlewares"
 	"github.com/versity/versitygw/s3err"
 
@@ -25,6 +26,35 @@ func (store) PutBucketCors(ctx context.Context, name string, rules []byte) error
 		return err
 	}
 	return putDocument(ctx, name, docCORS, string(rules))
+}
+
+// retryPutCORS stores rules that versitygw refuses only for their number or for the wildcards in
+// their headers. It returns nil for other rules.
+func (c *call) retryPutCORS() controllers.Controller {
+	b, document := c.firstBucket, c.fast.Request.Body()
+	parsed, err := auth.ParseCORSOutput(document)
+	if err != nil || len(parsed.Rules) == 0 {
+		return nil
+	}
+	for _, rule := range parsed.Rules {
+		for _, headers := range [][]auth.CORSHeader{rule.AllowedHeaders, rule.ExposeHeaders} {
+			for i, header := range headers {
+				headers[i] = auth.CORSHeader(strings.ReplaceAll(string(header), "*", "x"))
+			}
+		}
+		if rule.Validate() != nil {
+			return nil
+		}
+	}
+	return c.ifAllowed(auth.PutBucketCorsAction, func(fiber.Ctx) (*controllers.Response, error) {
+		return &controllers.Response{}, store{}.PutBucketCors(&c.fast, b.Name, document)
+	})
+}
+
+// showCORS returns the controller that sends the bucket's own rules.
+func (c *call) showCORS() controllers.Controller {
+	return replyWith(getDocument(&c.fast, c.firstBucket.Name, docCORS,
+		s3err.ErrNoSuchCORSConfiguration))
 }
 
 // GetBucketCors returns the rules that versitygw applies. A bucket without any has the cluster's.

@@ -40,11 +40,15 @@ func (c *call) applySetting(ctx fiber.Ctx, s customSetting, out *controllers.Res
 		out.MetaOpts = &controllers.MetaOptions{Status: http.StatusNoContent}
 		return s.remove(b)
 	case http.MethodPut:
-		document := ctx.BodyRaw()
+		// This also compares the body with its signed hash. The limit is versitygw's for a setting.
+		read := middlewares.ReadRequestBody(middlewares.PutObjectLockConfigurationBodyLimit)
+		if err := read(ctx); err != nil {
+			return err
+		}
 		if err := middlewares.VerifyChecksums(false, true, false)(ctx); err != nil {
 			return err
 		}
-		return s.put(b, document)
+		return s.put(b, ctx.BodyRaw())
 	}
 	document, err := s.get(b)
 	if err != nil {

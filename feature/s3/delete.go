@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/xml"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
-	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 
@@ -44,12 +44,13 @@ func deletedObject(d *buckets.Deletion) types.DeletedObject {
 
 func (store) DeleteObject(ctx context.Context,
 	in *s3.DeleteObjectInput) (*s3.DeleteObjectOutput, error) {
-	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.DeleteObjectVersionAction); err != nil {
+	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.DeleteObjectAction); err != nil {
 		return nil, err
 	}
 	return withBucket(ctx, *in.Bucket,
 		func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
-			d := c.deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
+			match := optional(strings.Trim(c.r.Header.Get("If-Match"), `"`))
+			d := c.deletion(in.Key, in.VersionId, match, in.IfMatchLastModifiedTime, in.IfMatchSize)
 			if err := b.Delete(c.ctx, d); err != nil {
 				return nil, err
 			}
@@ -66,9 +67,6 @@ func (store) DeleteObjects(ctx context.Context,
 	in *s3.DeleteObjectsInput) (s3response.DeleteResult, error) {
 	return withBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (out s3response.DeleteResult,
 		err error) {
-		if len(in.Delete.Objects) > maxPage {
-			return out, s3err.GetAPIError(s3err.ErrMalformedXML)
-		}
 		var all []*buckets.Deletion
 		for _, o := range in.Delete.Objects {
 			if version := text(o.VersionId); version != "" && b.Documents[docPolicy] != "" {
@@ -101,18 +99,9 @@ func (store) DeleteObjects(ctx context.Context,
 	})
 }
 
-// dropSuccesses removes the successes from the response to a quiet DeleteObjects.
-func (c *call) dropSuccesses() controllers.Controller {
-	var asked struct {
-		Quiet bool `xml:"Quiet"`
-	}
-	if xml.Unmarshal(c.fast.Request.Body(), &asked) != nil || !asked.Quiet {
-		return nil
-	}
-	var out s3response.DeleteResult
-	if err := xml.Unmarshal(c.fast.Response.Body(), &out); err != nil {
-		return replyWith(nil, err)
-	}
-	out.Deleted = nil
-	return replyWith(out, nil)
+// deletesNothing reports whether the body of DeleteObjects is an empty list, which versitygw
+// refuses.
+func (c *call) deletesNothing() bool {
+	var asked s3response.DeleteObjects
+	return xml.Unmarshal(c.fast.Request.Body(), &asked) == nil && len(asked.Objects) == 0
 }

@@ -3,20 +3,27 @@ package s3
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"mime"
 	"mime/multipart"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3api/middlewares"
 	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
 const (
@@ -43,24 +50,65 @@ func (c *call) readForm() (length int64, _ s3err.S3Error) {
 		return 0, refused
 	}
 	length += grown
-	// versitygw checks the form's policy against the result of its own parser.
-	parser, err := utils.NewMultipartParser(bytes.NewReader(head), params["boundary"], length)
+	c.form = make(map[string]string)
+	seen, err := parseForm(head, params["boundary"], length)
+	if errors.Is(err, s3err.GetAPIError(s3err.ErrMaxPostPreDataLengthExceeded)) {
+		length -= int64(len(head))
+		head, c.form = shortenForm(head, params["boundary"])
+		length += int64(len(head))
+		seen, err = parseForm(head, params["boundary"], length)
+	}
 	if err != nil {
 		return 0, asS3Error(err)
 	}
-	parsed, err := parser.Parse()
-	if err != nil {
-		return 0, asS3Error(err)
-	}
-	c.form = parsed.Fields
+	maps.Copy(c.form, seen) // versitygw checks the signature of the policy that its own parser sees
 	if c.form["awsaccesskeyid"] != "" && c.form["x-amz-algorithm"] == "" {
 		return 0, refusal(http.StatusBadRequest, "InvalidRequest",
 			"Forms need signature version 4. In boto3, use Config(signature_version='s3v4').")
 	}
 	c.adoptRegion(c.form["x-amz-credential"])
-	c.body = body{from: io.MultiReader(bytes.NewReader(redate(head, c.form)), c.body.from),
+	c.body = body{from: io.MultiReader(bytes.NewReader(redate(head, seen)), c.body.from),
 		left: maxDocument}
 	return length, c.unpackFields(c.form)
+}
+
+// parseForm returns the fields that versitygw finds in the beginning of a form.
+func parseForm(head []byte, boundary string, length int64) (map[string]string, error) {
+	parser, err := utils.NewMultipartParser(bytes.NewReader(head), boundary, length)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := parser.Parse()
+	if err != nil {
+		return nil, err
+	}
+	return parsed.Fields, nil
+}
+
+// shortenForm returns the beginning of a form with only its key and its signature, and all its
+// fields. versitygw reads only 20 KiB of fields. adjustForm gives it the others later.
+func shortenForm(head []byte, boundary string) (short []byte, fields map[string]string) {
+	fields, delimiter, count := make(map[string]string), "--"+boundary+"\r\n", 0
+	form := multipart.NewReader(bytes.NewReader(head), boundary)
+	for part, err := form.NextRawPart(); err == nil && !isFile(part); part, err = form.NextRawPart() {
+		count++
+		name := strings.ToLower(part.FormName())
+		value, _ := io.ReadAll(part) // the next part fails too
+		if _, signs := amzName(name); signs || name == "key" || name == "policy" {
+			short = fmt.Appendf(short, "%sContent-Disposition: form-data; name=%q\r\n\r\n%s\r\n",
+				delimiter, name, value)
+		}
+		if earlier, repeated := fields[name]; repeated && strings.HasPrefix(name, metaPrefix) {
+			value = append([]byte(earlier+","), value...)
+		}
+		fields[name] = string(value)
+	}
+	pieces := bytes.SplitN(head, []byte(delimiter), count+2) // with the text before the first field
+	return slices.Concat(short, []byte(delimiter), pieces[len(pieces)-1]), fields
+}
+
+func isFile(part *multipart.Part) bool {
+	return part.FileName() != "" || strings.EqualFold(part.FormName(), "file")
 }
 
 // expandForm reads a form into the beginning of its file, and replaces nameVariable in the fields.
@@ -71,8 +119,8 @@ func (c *call) expandForm(boundary string) (head []byte, grown int64, _ s3err.S3
 	name, uses := "", 0
 	part, err := form.NextRawPart()
 	for ; err == nil; part, err = form.NextRawPart() {
-		name = part.FileName()
-		if name != "" || strings.EqualFold(part.FormName(), "file") {
+		if isFile(part) {
+			name = part.FileName()
 			break
 		}
 		value, _ := io.ReadAll(part) // the next part fails too
@@ -89,7 +137,7 @@ func (c *call) expandForm(boundary string) (head []byte, grown int64, _ s3err.S3
 	return head, int64(len(head) - read.Len()), nil
 }
 
-// redate gives a form the current date. versitygw refuses a form an hour after its date, although
+// redate gives a form the current date. versitygw refuses a form a week after its date, although
 // its policy says how long it is valid. The signature covers only that policy.
 func redate(head []byte, fields map[string]string) []byte {
 	date, uses := fields["x-amz-date"], 0
@@ -110,33 +158,50 @@ func (c *call) formFields() map[string]string {
 	return form.Fields
 }
 
-// formStore is store with the steps that versitygw leaves out for forms.
-type formStore struct{ store }
-
-// GetBucketAcl undoes redate. versitygw calls it after it has checked a form's signature, and
-// before it checks the fields against the form's policy.
-func (s formStore) GetBucketAcl(ctx context.Context, in *s3.GetBucketAclInput) ([]byte, error) {
-	c := callOf(ctx)
-	if fields := c.formFields(); fields != nil {
-		clear(fields)
-		maps.Copy(fields, c.form)
+// adjustForm undoes redate and shortenForm, and removes the fields that versitygw would refuse.
+// versitygw has checked the form's signature, but not yet its fields.
+func (c *call) adjustForm(b *buckets.Bucket) error {
+	fields := c.formFields()
+	clear(fields)
+	maps.Copy(fields, c.form)
+	maps.DeleteFunc(fields, func(name, value string) bool {
+		return strings.HasPrefix(name, strings.ToLower(encryptionHeader)) ||
+			value == "" && slices.Contains(strings.Fields(lockNames), name)
+	})
+	if len(fields) == len(c.form) || c.isAnonymous() {
+		return nil
 	}
-	return s.store.GetBucketAcl(ctx, in)
+	// The policy has conditions on the removed fields, so versitygw gets one for only the size.
+	policy, err := auth.ParsePOSTPolicyBase64(c.form["policy"])
+	if err != nil {
+		return err
+	}
+	err = policy.Evaluate(auth.PostPolicyEvalInput{Bucket: b.Name, Key: c.form["key"], Fields: c.form})
+	if err != nil {
+		return err
+	}
+	least, most := policy.ContentLengthRange()
+	conditions := []any{map[string]string{"bucket": b.Name},
+		[]any{"content-length-range", least, min(most, maxContent)}}
+	for name := range fields {
+		conditions = append(conditions, []string{"starts-with", "$" + name, ""})
+	}
+	document, err := json.Marshal(map[string]any{"conditions": conditions,
+		"expiration": time.Now().UTC().Add(time.Hour).Format(time.RFC3339)})
+	if err != nil {
+		return err
+	}
+	fields["policy"] = base64.StdEncoding.EncodeToString(document)
+	return nil
 }
 
 // PutObject adds the fields that versitygw drops from a form.
-func (s formStore) PutObject(ctx context.Context, in s3response.PutObjectInput) (
+func (s routedStore) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 	out s3response.PutObjectOutput, err error) {
 	c := callOf(ctx)
 	if c.formFields() == nil {
 		return s.store.PutObject(ctx, in)
 	}
-	lock, err := utils.ParsObjectLockHdrs(c.fiberCtx)
-	if err != nil {
-		return out, err
-	}
-	in.ObjectLockMode, in.ObjectLockRetainUntilDate = lock.ObjectLockMode, &lock.RetainUntilDate
-	in.ObjectLockLegalHoldStatus = lock.LegalHoldStatus
 	in.Tagging = new(c.r.Header.Get("X-Amz-Tagging"))
 	in.ChecksumAlgorithm = types.ChecksumAlgorithm(
 		strings.ToUpper(c.r.Header.Get("X-Amz-Checksum-Algorithm")))

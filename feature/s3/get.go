@@ -39,7 +39,7 @@ func (c *call) object(b *buckets.Bucket, key, version string) (buckets.Object, e
 	return o, buckets.ErrNoKey
 }
 
-// checkRead checks the conditions of a read. Clients see times only in whole seconds.
+// checkRead checks the conditions of a read.
 func checkRead(o buckets.Object, when backend.PreConditions) error {
 	if matches(text(when.IfMatch), o) { // versitygw does not support lists
 		when.IfMatch = &o.ETag
@@ -47,10 +47,7 @@ func checkRead(o buckets.Object, when backend.PreConditions) error {
 	if matchesWeakly(text(when.IfNoneMatch), o) {
 		when.IfNoneMatch = &o.ETag
 	}
-	if when.IfUnmodeSince != nil { // versitygw counts the same second as modified
-		when.IfUnmodeSince = new(when.IfUnmodeSince.Add(time.Nanosecond))
-	}
-	return backend.EvaluatePreconditions(o.ETag, o.Modified().Truncate(time.Second), when)
+	return backend.EvaluatePreconditions(o.ETag, o.Modified(), when)
 }
 
 // span is the range of an object that a request reads.
@@ -124,7 +121,7 @@ func (c *call) setObjectHeaders(o buckets.Object, s span) {
 }
 
 func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjectOutput, error) {
-	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.GetObjectVersionAction); err != nil {
+	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.GetObjectAction); err != nil {
 		return nil, err
 	}
 	return withBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (*s3.GetObjectOutput, error) {

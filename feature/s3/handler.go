@@ -14,6 +14,7 @@ import (
 	"github.com/gofiber/fiber/v3"
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3api/utils"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/consensus/authz"
@@ -123,7 +124,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		resp.SetStatusCode(err.StatusCode())
 		resp.Header.SetContentType(fiber.MIMEApplicationXML)
-		resp.SetBody(err.XMLBody(c.header.Get(request.Header), ""))
+		id, host := cmp.Or(c.header.Get(request.Header), utils.NewS3RequestID()), utils.NewS3HostID()
+		resp.Header.Set(utils.HeaderAmzRequestID, id)
+		resp.Header.Set(utils.HeaderAmzID2, host)
+		resp.SetBody(err.XMLBody(id, host))
 	}
 	for name, value := range resp.Header.All() {
 		c.setHeader(string(name), string(value))

@@ -36,7 +36,8 @@ func testChosenRegion(c caller) {
 	now := time.Now().UTC().Format(time.RFC1123Z)
 	c.anonymous().do("GET /a", "Date: "+now,
 		"Authorization: AWS ann:"+c.signV2("GET", "", "", now, "/"+c.bucket+"/a")).is(200)
-	c.sendFrom("main", "PUT //elsewhere", located("other")).fails(400, "InvalidLocationConstraint")
+	c.sendFrom("main", "PUT //elsewhere", located("other")).
+		fails(400, "IllegalLocationConstraintException")
 }
 
 func testClusterOrigins(c caller) {

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -21,7 +20,7 @@ const maxPage = 1000
 type encoding = types.EncodingType
 
 func (c *call) encoding() (encoding, error) {
-	e := encoding(c.query("encoding-type"))
+	e := c.encodingType
 	if e != "" && e != types.EncodingTypeUrl {
 		return e, refusal(http.StatusBadRequest, "InvalidArgument", "encoding-type must be url.")
 	}
@@ -99,10 +98,14 @@ func (store) ListObjects(ctx context.Context, in *s3.ListObjectsInput) (
 		return s3response.ListObjectsResult{}, err
 	}
 	// Clients do not decode the prefix in this version of the API.
-	return s3response.ListObjectsResult{Name: in.Bucket, Prefix: in.Prefix, Delimiter: l.delimiter,
+	out := s3response.ListObjectsResult{Name: in.Bucket, Prefix: in.Prefix, Delimiter: l.delimiter,
 		Marker: new(encode(l.encoding, *in.Marker)), NextMarker: l.key(l.Last), MaxKeys: in.MaxKeys,
 		IsTruncated: &l.More, Contents: l.entries(), CommonPrefixes: l.folders,
-		EncodingType: l.encoding}, nil
+		EncodingType: l.encoding}
+	if l.More { // versitygw drops NextMarker from a list without a delimiter
+		callOf(ctx).reply = out
+	}
+	return out, nil
 }
 
 func (store) ListObjectsV2(ctx context.Context, in *s3.ListObjectsV2Input) (
@@ -144,8 +147,8 @@ func (store) ListObjectVersions(ctx context.Context, in *s3.ListObjectVersionsIn
 	for _, o := range l.Objects {
 		e, id, latest := l.entry(o), new(o.Version()), new(o.Latest)
 		if o.IsMarker() {
-			out.DeleteMarkers = append(out.DeleteMarkers, types.DeleteMarkerEntry{Key: e.Key, VersionId: id,
-				IsLatest: latest, LastModified: new(e.LastModified.Truncate(time.Second)), Owner: e.Owner})
+			out.DeleteMarkers = append(out.DeleteMarkers, s3response.DeleteMarkerEntry{Key: e.Key,
+				VersionId: id, IsLatest: latest, LastModified: e.LastModified, Owner: e.Owner})
 			continue
 		}
 		out.Versions = append(out.Versions, s3response.ObjectVersion{Key: e.Key, VersionId: id,

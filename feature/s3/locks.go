@@ -3,7 +3,6 @@ package s3
 import (
 	"context"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"net/http"
 	"strings"
@@ -19,8 +18,6 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// PutObjectLockConfiguration stores no time with the default retention. If it did, versitygw
-// would count from the settings change instead of from each version's write.
 func (store) PutObjectLockConfiguration(ctx context.Context, name string, document []byte) error {
 	known := schema{"": "ObjectLockEnabled Rule", "Rule": "DefaultRetention",
 		"DefaultRetention": "Mode Days Years"}
@@ -35,21 +32,22 @@ func (store) PutObjectLockConfiguration(ctx context.Context, name string, docume
 		if err := json.Unmarshal(document, &lock); err != nil {
 			return err
 		}
-		lock.CreatedAt, s.Retain = nil, buckets.DefaultRetention{}
+		s.Retain = buckets.DefaultRetention{}
 		if r := lock.DefaultRetention; r != nil {
 			s.Retain = buckets.DefaultRetention{Mode: string(r.Mode), Years: int(aws.ToInt32(r.Years)),
 				Days: int(aws.ToInt32(r.Days))}
 		}
-		stored, err := json.Marshal(lock)
-		if err != nil {
-			return err
-		}
-		s.Documents[docLock] = string(stored)
+		s.Documents[docLock] = string(document)
 		return nil
 	})
 }
 
+// GetObjectLockConfiguration hides the settings until the request is routed. Only an anonymous
+// upload asks earlier, and versitygw would refuse it if the bucket has a default retention.
 func (store) GetObjectLockConfiguration(ctx context.Context, name string) ([]byte, error) {
+	if !callOf(ctx).isRouted() {
+		return nil, s3err.GetBucketErr(s3err.ErrObjectLockConfigurationNotFound, name)
+	}
 	return getDocument(ctx, name, docLock, s3err.ErrObjectLockConfigurationNotFound)
 }
 
@@ -90,13 +88,13 @@ func (c *call) liftsRetention() bool {
 	if _, invalid := errors.AsType[s3err.InvalidArgumentError](c.routeErr); !invalid {
 		return false
 	}
-	return c.acl().Owner != "" && schema{}.check(c.fast.Request.Body()) == nil
+	return schema{}.check(c.fast.Request.Body()) == nil
 }
 
 // liftRetention removes the retention of a version, under the rules for shortening it.
 func (c *call) liftRetention(ctx fiber.Ctx) (*controllers.Response, error) {
 	b, version, out := c.firstBucket, c.query("versionId"), &controllers.Response{}
-	key := strings.TrimPrefix(ctx.Path(), "/"+b.Name+"/")
+	key := c.objectKey()
 	if err := c.authorize(b, key, auth.PutObjectRetentionAction, auth.PermissionWrite); err != nil {
 		return out, err
 	}
@@ -124,13 +122,6 @@ func (store) GetObjectRetention(ctx context.Context, name, key, version string) 
 	c.retentions[versionID{o.Key, o.Stamp}] = o.Lock
 	return json.Marshal(types.ObjectLockRetention{Mode: types.ObjectLockRetentionMode(o.Lock.Mode),
 		RetainUntilDate: &o.Lock.Until})
-}
-
-// renameRetention returns the controller that gives versitygw's document S3's root element.
-func (c *call) renameRetention() controllers.Controller {
-	var document rawXML
-	err := xml.Unmarshal(c.fast.Response.Body(), &document)
-	return replyWith(rootOf("Retention", document.Content), err)
 }
 
 func (store) PutObjectLegalHold(ctx context.Context, name, key, version string, on bool) error {

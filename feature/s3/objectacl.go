@@ -109,7 +109,10 @@ func (store) PutObjectAcl(ctx context.Context, in *s3.PutObjectAclInput) error {
 		if err != nil {
 			return err
 		}
-		acl := c.acl()
+		acl, err := parsedACL(b)
+		if err != nil {
+			return err
+		}
 		has := in.ACL == types.ObjectCannedACLBucketOwnerFullControl ||
 			in.ACL == types.ObjectCannedACLPrivate && len(acl.Grantees) == 1 ||
 			in.ACL == types.ObjectCannedACLPublicRead && acl.IsPublic(auth.PermissionRead)

@@ -94,15 +94,21 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 		who := c.account().Access
 		isOwner := who == principal(b.Account)
 		bypasses := isOwner && c.r.Header.Get("X-Amz-Bypass-Governance-Retention") != ""
-		if b.Documents[docPolicy] == "" && !bypasses {
+		granted, err := c.grantStatements(b)
+		switch {
+		case err != nil:
+			return nil, err
+		case b.Documents[docPolicy] == "" && granted != nil:
+			return policyOf(granted...)
+		case b.Documents[docPolicy] == "" && !bypasses:
 			return nil, s3err.GetBucketErr(s3err.ErrNoSuchBucketPolicy, name)
 		}
 		if err := c.checkConditionKeys(); err != nil {
 			return nil, err
 		}
 		switch {
-		case c.formFields() != nil && !c.knowsFormKey: // mayUpload decides, for the form's key
-			return policyOf(allActionsStatement("Allow", "*", name))
+		case granted != nil:
+			return policyOf(append(statementsFor(b, who), granted...)...)
 		case !isOwner && b.Fault(docPolicy) == nil && !isRestricted(b):
 			return []byte(b.Documents[docPolicy]), nil
 		case !isOwner:

@@ -81,8 +81,8 @@ func forValidation(bucket string) rewriter {
 }
 
 // retryPutPolicy amends versitygw's refusal of a policy, or returns nil. It names an
-// unsupported element, and stores a policy that versitygw refuses only for its form. versitygw
-// has authorized the request.
+// unsupported element, and stores a policy that versitygw refuses only for its form or its size.
+// versitygw has authorized the request.
 func (c *call) retryPutPolicy() controllers.Controller {
 	text, name := c.fast.Request.Body(), c.firstBucket.Name
 	policy, err := rewritePolicy(text, expandWildcard)
@@ -97,11 +97,27 @@ func (c *call) retryPutPolicy() controllers.Controller {
 		if err != nil {
 			return out, err
 		}
-		if err := auth.ValidatePolicyDocument(sample, name, c.iam()); err != nil {
+		if err := c.validatePolicy(sample, name); err != nil {
 			return out, err
 		}
 		return out, store{}.PutBucketPolicy(&c.fast, name, policy)
 	}
+}
+
+// validatePolicy is versitygw's validation without its limit of 20 KiB.
+func (c *call) validatePolicy(policy []byte, bucket string) error {
+	err := auth.ValidatePolicyDocument(policy, bucket, c.iam())
+	if !errors.Is(err, auth.ErrPolicyTooLarge) {
+		return err
+	}
+	parsed, err := auth.ParsePolicyDocument(policy)
+	if err != nil {
+		return err
+	}
+	if err := parsed.Validate(bucket, c.iam()); err != nil {
+		return errPolicy(err)
+	}
+	return nil
 }
 
 // writtenPolicy returns a bucket's policy as its author wrote it. A member of 0.3

@@ -15,7 +15,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 
@@ -61,7 +60,7 @@ func (f objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 	if o.Lock.Mode+o.Lock.Legal != "" && b.Documents[docLock] == "" {
 		return o, s3err.GetAPIError(s3err.ErrMissingObjectLockConfigurationNoSpaces)
 	}
-	o.Tags, err = backend.ParseObjectTags(text(f.tags))
+	o.Tags, err = parseTags(text(f.tags))
 	return o, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/s3api"
 	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 )
@@ -35,8 +36,8 @@ type router struct {
 
 func (h *Handler) newRouter(region string) (router, error) {
 	const routerLimit = 2 * maxRequests // never reached; h.limiter counts for all routers
-	server, err := s3api.New(formStore{}, h.noRoot, region, h.iam(), resultRecorder{}, nil, nil, nil,
-		s3api.WithQuiet(), s3api.WithHostStyle(h.o.Domain), s3api.WithMiddleware("/", h.limiter),
+	server, err := s3api.New(routedStore{}, h.noRoot, region, h.iam(), resultRecorder{}, nil, nil,
+		nil, s3api.WithQuiet(), s3api.WithHostStyle(h.o.Domain), s3api.WithMiddleware("/", h.limiter),
 		s3api.WithMiddleware("/", routeAndAmend), s3api.WithConcurrencyLimiter(routerLimit, routerLimit))
 	if err != nil {
 		return router{}, fmt.Errorf("set up the S3 API: %w", err)
@@ -97,15 +98,12 @@ func (c *call) adoptRegion(credential string) {
 	}
 }
 
-// dropLocation removes the region from the body of CreateBucket, unless the operator has chosen
-// one. versitygw has checked the signature.
-func (c *call) dropLocation() {
+// allowLocation makes versitygw skip the region in the body of CreateBucket, unless the body names
+// one and the operator has chosen one. versitygw has checked the signature.
+func (c *call) allowLocation() {
 	var asked s3response.CreateBucketConfiguration
-	if c.o.Region != "" || xml.Unmarshal(c.fast.Request.Body(), &asked) != nil {
-		return
-	}
-	asked.LocationConstraint = nil
-	if document, err := xml.Marshal(asked); err == nil {
-		c.fast.Request.SetBody(document)
+	_ = xml.Unmarshal(c.fast.Request.Body(), &asked) // versitygw refuses a malformed one
+	if c.o.Region == "" || asked.LocationConstraint == nil {
+		utils.ContextKeyAnyRegion.Set(c.fiberCtx, true)
 	}
 }

@@ -3,15 +3,35 @@ package s3
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
+
+// parseTags reads the tags of a new object. Unlike versitygw, it accepts more than ten.
+func parseTags(header string) (map[string]string, error) {
+	tags, err := backend.ParseObjectTags(header)
+	if !errors.Is(err, s3err.GetAPIError(s3err.ErrObjectTaggingLimited)) { // its last check
+		return tags, err
+	}
+	tags = make(map[string]string)
+	for tag := range strings.SplitSeq(header, "&") {
+		one, err := backend.ParseObjectTags(tag)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(tags, one)
+	}
+	return tags, nil
+}
 
 // replyTags sorts the tags of the response. versitygw's order is random.
 func (c *call) replyTags(tags map[string]string) map[string]string {
@@ -25,7 +45,7 @@ func (c *call) replyTags(tags map[string]string) map[string]string {
 
 func (store) GetObjectTagging(ctx context.Context, name, key,
 	version string) (map[string]string, error) {
-	if err := mayUseVersion(ctx, name, key, auth.GetObjectVersionTaggingAction); err != nil {
+	if err := mayUseVersion(ctx, name, key, auth.GetObjectTaggingAction); err != nil {
 		return nil, err
 	}
 	o, err := versionWith(ctx, name, key, version, tagsOfVersion)
@@ -37,14 +57,14 @@ func (store) GetObjectTagging(ctx context.Context, name, key,
 
 func (store) PutObjectTagging(ctx context.Context, name, key, version string,
 	tags map[string]string) error {
-	if err := mayUseVersion(ctx, name, key, auth.PutObjectVersionTaggingAction); err != nil {
+	if err := mayUseVersion(ctx, name, key, auth.PutObjectTaggingAction); err != nil {
 		return err
 	}
 	return editVersion(ctx, name, key, version, tagsOfVersion, withTags(tags))
 }
 
 func (store) DeleteObjectTagging(ctx context.Context, name, key, version string) error {
-	if err := mayUseVersion(ctx, name, key, auth.DeleteObjectVersionTaggingAction); err != nil {
+	if err := mayUseVersion(ctx, name, key, auth.DeleteObjectTaggingAction); err != nil {
 		return err
 	}
 	return editVersion(ctx, name, key, version, tagsOfVersion, withTags(nil))

@@ -22,7 +22,8 @@ func (c *call) isMetered() bool {
 
 func (c *call) isAnonymousRead() bool {
 	return (c.r.Method == http.MethodGet || c.r.Method == http.MethodHead) &&
-		c.fast.UserValue(string(utils.ContextKeyPublicBucket)) != nil
+		c.fast.UserValue(string(utils.ContextKeyPublicBucket)) != nil &&
+		c.account().Access == "" // serveAttributes marks a signed request as public
 }
 
 // admitMetered refuses an anonymous read if the allowance is spent, or if too many are running.

@@ -88,7 +88,7 @@ func testLocks(c caller) {
 	c = c.withNewBucket("-on", "X-Amz-Bucket-Object-Lock-Enabled: true")
 	c.setVersioning("Suspended").fails(409, "InvalidBucketState")
 	held := "/held?versionId=" + c.put("held", hello).version()
-	c.do("GET /held?retention").fails(400, "NoSuchObjectLockConfiguration")
+	c.do("GET /held?retention").fails(404, "NoSuchObjectLockConfiguration")
 	c.send("PUT /held?legal-hold", hold("ON")).is(200)
 	c.do("GET /held?legal-hold").lists("Status", "ON")
 	c.do("DELETE "+held, bypass).denied()
@@ -104,7 +104,7 @@ func testLocks(c caller) {
 	c.do("DELETE " + governed).denied()
 	c.do("DELETE "+governed, bypass).is(204)
 
-	until := func(days int) string { return written.AddDate(0, 0, days).Format(time.RFC3339) }
+	until := func(days int) string { return written.AddDate(0, 0, days).Format(retentionTime) }
 	retain := func(days int) string {
 		return element("Retention", element("Mode", "COMPLIANCE"),
 			element("RetainUntilDate", until(days)))

@@ -123,6 +123,9 @@ func (v storedVersion) escapedKey() string { return (&url.URL{Path: v.Key}).Esca
 func (s *s3Session) versions(bucket string) (storedResponse, []storedVersion) {
 	var list struct{ Version []storedVersion }
 	answer := s.readXML("/"+bucket+"?versions", &list)
+	// The order of a marker's elements has no meaning. The stored answers have the date after the key.
+	dateFirst := regexp.MustCompile(`(<DeleteMarker>)(<LastModified>[^<]*</LastModified>)(.*?</Key>)`)
+	answer.body = dateFirst.ReplaceAllString(answer.body, "$1$3$2")
 	return answer, list.Version
 }
 

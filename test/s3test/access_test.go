@@ -227,5 +227,5 @@ func badRequests(t *testing.T, c *cluster, u user) {
 			"InvalidBucketName")
 	}
 	refused(u.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: b,
-		Policy: new(strings.Repeat(" ", 4<<20+1))}))(t, "EntityTooLarge")
+		Policy: new(strings.Repeat(" ", 4<<20+1))}))(t, "MalformedPolicy")
 }

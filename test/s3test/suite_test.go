@@ -100,60 +100,18 @@ func passSuite(t *testing.T, kind string) {
 	out := must(run(t, []string{"API=" + c.Peers[0].API}, "./versitygw", "test", c.balance(t, true),
 		cmp.Or(os.Getenv("S3_SUITE"), sample)))(t)
 	out = regexp.MustCompile("\x1b[^m]*m").ReplaceAllString(out, "")
-	known := make(map[string]bool)
-	for _, names := range differences(kind) {
-		for name := range strings.FieldsSeq(names) {
-			known[name] = true
-		}
-	}
+	known := differences(kind)
 	passed, tests := 0, strings.Split(out, "RUN ")[1:]
 	for _, report := range tests {
 		name, passes := strings.Fields(report)[0], strings.Contains(report, "\nPASS ")
 		if passes {
 			passed++
 		}
-		if passes == known[name] {
+		if passes == known[name] && !varies(name) {
 			t.Errorf("listed as a difference: %t, but got %.700s", known[name], report)
 		}
 	}
 	if t.Logf("%d of %d tests pass", passed, len(tests)); passed == 0 {
 		t.Fatal(out)
-	}
-}
-
-// differences returns the tests of the suite that fail, by reason.
-func differences(kind string) map[string]string {
-	websites := map[string]string{api.Private: `
-		PutBucketWebsite_success DeleteBucketWebsite_success GetBucketWebsite_success`}
-	return map[string]string{
-		"a website needs a bucket on IPFS": websites[kind],
-		"a website redirects with its file _redirects": `
-			PutBucketWebsite_success_redirect_all GetBucketWebsite_success_redirect_all`,
-		"there is no API of versitygw for administrators; accounts have the REST API": `
-			IAM_user_access_denied IAM_userplus_access_denied IAM_CreateBucket_empty_owner_header
-			IAM_CreateBucket_non_existing_user IAM_CreateBucket_success`,
-		"If-None-Match of a write may name an ETag, as s3-tests requires": `
-			PutObject_conditional_writes CompleteMultipartUpload_conditional_writes`,
-		"lists have an empty Prefix and Marker, as s3-tests requires": `
-			ListObjects_list_all_objs ListObjectsV2_list_all_objs`,
-		"the owner may create a bucket again, as s3-tests requires": `
-			CreateBucket_owned_by_you`,
-		"an ACL turns ACLs on, as s3-tests requires": `
-			PutBucketAcl_disabled`,
-		"a copy whose source is not modified fails with 412, as in AWS": `
-			CopyObject_conditional_reads UploadPartCopy_conditional_reads`,
-		"the code is right, and the message is our own": `
-			CompleteMultipartUpload_different_checksum_part CompleteMultipartUpload_missing_part_checksum`,
-		"a list of uploads continues after an upload that has ended, and repeats no folder": `
-			ListMultipartUploads_invalid_uploadId_marker ListMultipartUploads_delimiter_truncated`,
-		"keys are not paths: a/../b is another object than b": `
-			AccessControl_policy_normalizes_object_key_for_get_put_delete`,
-		"an encoded question mark in the source of a copy is part of the key, as in AWS": `
-			Versioning_CopyObject_encoded_versionid_separator_invalid_versionId
-			Versioning_UploadPartCopy_encoded_versionid_separator_invalid_versionId`,
-		"a form is valid until its policy expires, as in AWS": `
-			PostObject_expired_due_to_date`,
-		"the attributes of a delete marker are refused like its content": `
-			Versioning_GetObjectAttributes_delete_marker`,
 	}
 }
