@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/google/uuid"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -192,8 +192,8 @@ func (store) ListMultipartUploads(ctx context.Context, in *s3.ListMultipartUploa
 		// versitygw looks for the upload of the marker only under the key after the marker.
 		key, id := *in.KeyMarker, *in.UploadIdMarker
 		seen := slices.IndexFunc(all, func(u buckets.Upload) bool { return u.ID == id })
-		resumed := key != "" && uuid.Validate(id) == nil &&
-			(seen < 0 || strings.HasPrefix(all[seen].Key, key))
+		_, malformed := uuid.Parse(id)
+		resumed := key != "" && malformed == nil && (seen < 0 || strings.HasPrefix(all[seen].Key, key))
 		if resumed {
 			all, id = all[seen+1:], ""
 		}

@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
@@ -84,7 +83,8 @@ func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error)
 		return Upload{}, err
 	}
 	o.SealedKey = key.sealed
-	u := Upload{ID: uuid.NewString(), Key: o.Key, By: by, Began: b.s.o.Now().UTC(), Object: o}
+	u := Upload{ID: uuid.NewV4().String(), Key: o.Key, By: by, Began: b.s.o.Now().UTC(),
+		Object: o}
 	return u, b.commit(authz.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
 		c.add(b.uploads().Put(u.ID, u))
 		return nil
