@@ -163,10 +163,26 @@ func checkStatement(statement json.RawMessage) error {
 			return err
 		}
 	}
+	if err := checkActions(s.get("Action")); err != nil {
+		return err
+	}
 	if err := checkLiterals(s.get("Resource")); err != nil {
 		return err
 	}
 	return checkConditions(s.get("Condition"))
+}
+
+// checkActions refuses the actions of unsupported operations that a member of 0.7 does not know.
+// Such a member could not read the policy.
+func checkActions(actions json.RawMessage) error {
+	for _, action := range listOf(actions) {
+		for part := range strings.FieldsSeq("Annotation Incomplete ListObject") {
+			if strings.Contains(textOf(action), part) {
+				return fmt.Errorf("the action %.64s is not supported", action)
+			}
+		}
+	}
+	return nil
 }
 
 // checkLiterals refuses policy variables in a value or a list.
