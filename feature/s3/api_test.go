@@ -80,6 +80,7 @@ func TestAPI(t *testing.T) {
 		"failed-body":        testFailedBody,
 		"adjusted-forms":     testAdjustedForms,
 		"policy-over-grants": testPolicyReplacesGrants,
+		"backslash-keys":     testBackslashKeys,
 		"unknown-actions":    testUnknownActions,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -126,7 +126,7 @@ func (c *call) verifySignature() s3err.S3Error {
 	if c.r.Header.Get("Content-Length") == "" {
 		c.fast.Request.Header.Set("Content-Length", "0")
 	}
-	steps := []fiber.Handler{middlewares.DecodeURL,
+	steps := []fiber.Handler{decodeURL,
 		middlewares.VerifyPresignedV4Signature(c.noRoot, c.iam(), c.region, false)}
 	if c.r.Header.Get("Authorization") != "" {
 		steps = append(steps, middlewares.VerifyV4Signature(c.noRoot, c.iam(), c.region, true, true,

@@ -49,6 +49,9 @@ func (h *Handler) newRouter(region string) (router, error) {
 		return router{}, errors.New("set up the S3 API: this version of versitygw has no router in app")
 	}
 	app := (*fiber.App)(field.UnsafePointer())
+	if err := allowBackslashes(app); err != nil {
+		return router{}, fmt.Errorf("set up the S3 API: %w", err)
+	}
 	return router{app, app.Handler(), server.Router.Ctrl}, nil
 }
 

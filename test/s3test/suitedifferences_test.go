@@ -187,6 +187,9 @@ AccessControl_acl_grant_excludes_bucket_configuration
 PublicBucket_put_object_tagging_public_acl PublicBucket_object_version_actions_public_acl
 GetBucketVersioning_acl_grant_access_denied
 
+# a backslash in a key is an ordinary character
+PutObject_invalid_object_names
+
 # torrents are not supported
 RouterObjectTorrentMethodNotAllowed
 
