@@ -24,7 +24,7 @@ const (
 	lockNames = "x-amz-object-lock-mode x-amz-object-lock-retain-until-date " +
 		"x-amz-object-lock-legal-hold"
 	dateConditions = "If-Modified-Since If-Unmodified-Since X-Amz-Copy-Source-If-Modified-Since " +
-		"X-Amz-Copy-Source-If-Unmodified-Since"
+		"X-Amz-Copy-Source-If-Unmodified-Since X-Amz-If-Match-Last-Modified-Time"
 )
 
 // routedStore is store with the steps that only versitygw's router needs.
@@ -79,7 +79,22 @@ func (c *call) adjust(b *buckets.Bucket) error {
 	if c.formFields() != nil {
 		return c.adjustForm(b)
 	}
+	c.adjustDocument()
 	return c.adjustCopySource()
+}
+
+// adjustDocument changes an XML body that versitygw has read and compared with its hashes.
+func (c *call) adjustDocument() {
+	request, has := &c.fast.Request, c.fast.QueryArgs().Has
+	switch {
+	case request.IsBodyStream(): // the body is content, or is not used
+	case c.r.Method == http.MethodPost && has("delete") && c.objectKey() == "":
+		c.takeBatch()
+	case c.r.Method == http.MethodPut && has("tagging"):
+		request.SetBodyRaw(withTagValues(request.Body()))
+	case c.r.Method == http.MethodPut && has("object-lock"):
+		request.SetBodyRaw(withoutEmptyRule(request.Body()))
+	}
 }
 
 func (c *call) adjustQuery() {
@@ -106,7 +121,7 @@ func (c *call) adjustHeaders(b *buckets.Bucket) {
 	}
 	for name := range strings.FieldsSeq(dateConditions) {
 		if value := c.r.Header.Get(name); value != "" {
-			if at, err := time.Parse(time.RFC3339, value); err == nil { // versitygw would ignore it
+			if at, err := time.Parse(time.RFC3339, value); err == nil { // versitygw cannot read it
 				header.Set(name, at.UTC().Format(http.TimeFormat))
 			}
 		}

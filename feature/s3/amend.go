@@ -9,9 +9,10 @@ import (
 	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/metrics"
 	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3log"
-	"github.com/versity/versitygw/s3response"
 )
 
 // resultRecorder records versitygw's result for a request.
@@ -62,6 +63,11 @@ func (c *call) amendment() controllers.Controller {
 		return c.retryCreateBucket()
 	case c.failedWith(s3err.ErrAnonymousGetObjectAttributes):
 		return c.serveAnonymousAttributes
+	case c.action == metrics.ActionListAllMyBuckets:
+		return c.retryListBuckets()
+	case c.action == metrics.ActionCreateMultipartUpload && c.isSigned() &&
+		c.failedWith(s3err.ErrNonEmptyRequestBody):
+		return c.createUploadDespiteBody
 	case !c.isRouted(): // the signature or the body may be unchecked
 		return nil
 	case c.routeErr == nil:
@@ -137,8 +143,8 @@ func (c *call) amendRefusal() controllers.Controller {
 			return c.serveAttributes
 		}
 	case metrics.ActionDeleteObjects:
-		if c.failedWith(s3err.ErrMalformedXML) && c.deletesNothing() {
-			return replyWith(s3response.DeleteResult{}, nil)
+		if c.failedWith(s3err.ErrMalformedXML) && c.batch != nil {
+			return c.deleteBatch
 		}
 	}
 	if c.failedWith(s3err.ErrNotImplemented) {
@@ -161,6 +167,20 @@ func (c *call) retryCreateBucket() controllers.Controller {
 	}
 	c.allowLocation()
 	return c.withBareGrantees(c.controllers.CreateBucket)
+}
+
+// createUploadDespiteBody serves a CreateMultipartUpload that has a body. It runs the rest of
+// versitygw's route, which has checked the signature.
+func (c *call) createUploadDespiteBody(ctx fiber.Ctx) (*controllers.Response, error) {
+	if body, hashed := utils.ContextKeyBodyReader.Get(ctx).(io.Reader); hashed {
+		if _, err := io.Copy(io.Discard, body); err != nil { // compares it with its signed hash
+			return &controllers.Response{}, err
+		}
+	}
+	if err := middlewares.ParseAcl(routedStore{})(ctx); err != nil {
+		return &controllers.Response{}, err
+	}
+	return c.controllers.CreateMultipartUpload(ctx)
 }
 
 func replyWith(document any, err error) controllers.Controller {

@@ -81,6 +81,12 @@ func TestAPI(t *testing.T) {
 		"adjusted-forms":     testAdjustedForms,
 		"policy-over-grants": testPolicyReplacesGrants,
 		"backslash-keys":     testBackslashKeys,
+		"version-etags":      testVersionsWithETags,
+		"empty-key":          testBatchWithEmptyKey,
+		"deletion-dates":     testDeletionDates,
+		"bucket-region":      testBucketRegion,
+		"unused-bodies":      testUnusedBodies,
+		"omitted-elements":   testOmittedElements,
 		"unknown-actions":    testUnknownActions,
 	} {
 		t.Run(name, func(t *testing.T) {

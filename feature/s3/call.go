@@ -10,6 +10,7 @@ import (
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3response"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
@@ -48,7 +49,8 @@ type call struct {
 
 	retentions map[versionID]buckets.Lock // the retentions that versitygw has read
 
-	encodingType encoding // of a list; adjustQuery takes it out of the URL
+	encodingType encoding                  // of a list; adjustQuery takes it out of the URL
+	batch        *s3response.DeleteObjects // set if takeBatch has taken it out of the body
 
 	hasMeteredPlace bool // the call counts in Handler.meteredReads
 }

@@ -5,13 +5,17 @@ import (
 	"context"
 	"encoding/xml"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 
@@ -99,9 +103,55 @@ func (store) DeleteObjects(ctx context.Context,
 	})
 }
 
-// deletesNothing reports whether the body of DeleteObjects is an empty list, which versitygw
-// refuses.
-func (c *call) deletesNothing() bool {
-	var asked s3response.DeleteObjects
-	return xml.Unmarshal(c.fast.Request.Body(), &asked) == nil && len(asked.Objects) == 0
+// takeBatch takes the list of DeleteObjects away from versitygw, if that would refuse a part of it.
+// versitygw then refuses the empty list, and deleteBatch serves the request.
+func (c *call) takeBatch() {
+	var asked struct { // unlike versitygw's type, this reads dates in the form of RFC 3339
+		Objects []types.ObjectIdentifier `xml:"Object"`
+		Quiet   bool                     `xml:"Quiet"`
+	}
+	body, batch := c.fast.Request.Body(), s3response.DeleteObjects{}
+	refused := xml.Unmarshal(body, &batch) != nil
+	if refused {
+		if xml.Unmarshal(body, &asked) != nil {
+			return
+		}
+		batch.Objects, batch.Quiet = asked.Objects, asked.Quiet
+	}
+	refused = refused || len(batch.Objects) == 0 ||
+		slices.ContainsFunc(batch.Objects, func(o types.ObjectIdentifier) bool {
+			return o.ETag != nil && text(o.VersionId) != "" ||
+				!utils.IsObjectNameValid(text(o.Key), routedStore{})
+		})
+	if refused && len(batch.Objects) <= maxPage {
+		c.batch = &batch
+		c.fast.Request.SetBodyString("<Delete/>")
+	}
+}
+
+// deleteBatch is versitygw's controller of DeleteObjects without its checks of the list's form.
+func (c *call) deleteBatch(ctx fiber.Ctx) (*controllers.Response, error) {
+	name, asked := c.firstBucket.Name, c.batch.Objects
+	refusals, err := auth.VerifyObjectsAccess(ctx, store{},
+		auth.AccessOptions{Acl: c.acl(), Acc: c.account(), Bucket: name, Iam: c.iam()}, asked,
+		auth.BypassModeForRequest(strings.EqualFold(ctx.Get(bypassHeader), "true")))
+	if err != nil {
+		return &controllers.Response{}, err
+	}
+	var allowed types.Delete
+	for i, o := range asked {
+		if refusals[i] == nil {
+			allowed.Objects = append(allowed.Objects, o)
+		}
+	}
+	var out s3response.DeleteResult
+	if len(allowed.Objects) > 0 {
+		out, err = store{}.DeleteObjects(&c.fast,
+			&s3.DeleteObjectsInput{Bucket: &name, Delete: &allowed})
+	}
+	out = utils.MergeDeleteObjectsResult(asked, refusals, out)
+	if c.batch.Quiet {
+		out.Deleted = nil
+	}
+	return &controllers.Response{Data: out}, err
 }

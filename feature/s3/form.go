@@ -158,7 +158,7 @@ func (c *call) formFields() map[string]string {
 	return form.Fields
 }
 
-// adjustForm undoes redate and shortenForm, and removes the fields that versitygw would refuse.
+// adjustForm undoes redate and shortenForm, and adjusts the fields that versitygw would refuse.
 // versitygw has checked the form's signature, but not yet its fields.
 func (c *call) adjustForm(b *buckets.Bucket) error {
 	fields := c.formFields()
@@ -168,10 +168,13 @@ func (c *call) adjustForm(b *buckets.Bucket) error {
 		return strings.HasPrefix(name, strings.ToLower(encryptionHeader)) ||
 			value == "" && slices.Contains(strings.Fields(lockNames), name)
 	})
-	if len(fields) == len(c.form) || c.isAnonymous() {
+	if tags, has := fields["tagging"]; has {
+		fields["tagging"] = string(withTagValues([]byte(tags)))
+	}
+	if maps.Equal(fields, c.form) || c.isAnonymous() {
 		return nil
 	}
-	// The policy has conditions on the removed fields, so versitygw gets one for only the size.
+	// The policy has conditions on the original fields, so versitygw gets one for only the size.
 	policy, err := auth.ParsePOSTPolicyBase64(c.form["policy"])
 	if err != nil {
 		return err

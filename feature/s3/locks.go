@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -40,6 +41,11 @@ func (store) PutObjectLockConfiguration(ctx context.Context, name string, docume
 		s.Documents[docLock] = string(document)
 		return nil
 	})
+}
+
+// withoutEmptyRule removes an empty Rule from a bucket's lock settings. versitygw would refuse it.
+func withoutEmptyRule(document []byte) []byte {
+	return regexp.MustCompile(`<Rule\s*(/>|>\s*</Rule>)`).ReplaceAll(document, nil)
 }
 
 // GetObjectLockConfiguration hides the settings until the request is routed. Only an anonymous

@@ -149,7 +149,7 @@ func (c *call) unpackFields(fields map[string]string) s3err.S3Error {
 		case aclField:
 			name = aclHeader
 		case "tagging":
-			tags, err := utils.ConvertTaggingXMLToQueryString([]byte(value))
+			tags, err := utils.ConvertTaggingXMLToQueryString(withTagValues([]byte(value)))
 			if err != nil {
 				return asS3Error(err)
 			}

@@ -110,3 +110,14 @@ func (c *call) allowLocation() {
 		utils.ContextKeyAnyRegion.Set(c.fiberCtx, true)
 	}
 }
+
+// retryListBuckets amends the refusal of ListBuckets for its bucket-region, or returns nil. All
+// buckets appear to be in every region.
+func (c *call) retryListBuckets() controllers.Controller {
+	query := c.fast.QueryArgs()
+	if !c.isSigned() || c.refusedAs().Code != "InvalidArgument" || !query.Has("bucket-region") {
+		return nil
+	}
+	query.Del("bucket-region")
+	return c.controllers.ListBuckets
+}

@@ -3,6 +3,7 @@ package s3
 import (
 	"context"
 	"encoding/json"
+	"encoding/xml"
 	"errors"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
+	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
 
@@ -31,6 +33,18 @@ func parseTags(header string) (map[string]string, error) {
 		maps.Copy(tags, one)
 	}
 	return tags, nil
+}
+
+// withTagValues gives each tag of a document the element Value, which versitygw demands.
+func withTagValues(document []byte) []byte {
+	var tags s3response.Tagging
+	_, err := utils.ParseTagging(document, utils.TagLimitBucket)
+	if !errors.Is(err, s3err.GetAPIError(s3err.ErrMalformedXML)) ||
+		xml.Unmarshal(document, &tags) != nil {
+		return document
+	}
+	document, _ = xml.Marshal(tags) // strings always encode
+	return document
 }
 
 // replyTags sorts the tags of the response. versitygw's order is random.

@@ -190,6 +190,17 @@ GetBucketVersioning_acl_grant_access_denied
 # a backslash in a key is an ordinary character
 PutObject_invalid_object_names
 
+# a date in a deletion may have the form of RFC 3339, and an invalid key does not fail its batch
+DeleteObject_conditional_date_formats DeleteObjects_invalid_last_modified_time
+DeleteObjects_invalid_object_keys
+
+# a tag needs no Value, and a lock's Rule may be empty
+PutBucketTagging_invalid_tag_error_fields PutObjectTagging_invalid_tag_error_fields
+PutObjectLockConfiguration_rule_without_default_retention
+
+# all buckets appear to be in every region
+ListBuckets_invalid_bucket_region ListBuckets_bucket_region
+
 # torrents are not supported
 RouterObjectTorrentMethodNotAllowed
 
