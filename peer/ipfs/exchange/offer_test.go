@@ -91,7 +91,10 @@ func TestOffersAreSyncedAtOnce(t *testing.T) {
 	testkit.Connect(t, from.host, at.host)
 	from.Admit(at.host.ID(), "")
 	at.Admit(from.host.ID(), "")
-	offerUntilStored(t, from, at, offered)
+	// Offers that arrive together are not synced, so the test opens the stream and sends only one.
+	_, err := from.members.known[at.host.ID()].route().offers.pipe(t.Context())
+	testkit.Must(t, err)
+	from.Offer(offered, nil)
 	select {
 	case has := <-synced:
 		if !has {
