@@ -100,6 +100,10 @@ func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
 
 // A pin that waits for its search gets the blocks that a member has, or gets later.
 func TestWaitingPinsComeFromMembers(t *testing.T) {
+	round := 12 * testTimeout // of probes; it must not be what finds the blocks
+	if testing.Short() {      // with the race detector, so many pins would take most of the time
+		round = 3 * testTimeout
+	}
 	for name, supply := range map[string]func(*rig, clusterapi.Pin, []ipld.Node){
 		"a member returns": func(r *rig, _ clusterapi.Pin, blocks []ipld.Node) { r.addMember(blocks) },
 		"they are stored here": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) {
@@ -118,8 +122,8 @@ func TestWaitingPinsComeFromMembers(t *testing.T) {
 			g.stopSearches()
 			pin, blocks := wideTree(t, name)
 			pins := []clusterapi.Pin{pin}
-			if name != "they are stored here" { // a round of probes would take minutes
-				others, _ := smallPins(probeBatch * int(4*time.Minute/probeInterval))
+			if name != "they are stored here" {
+				others, _ := smallPins(probeBatch * int(round/probeInterval))
 				pins = append(pins, others...)
 			}
 			g.startWithPins(pins)
