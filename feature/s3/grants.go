@@ -99,8 +99,8 @@ func (c *call) grantStatements(b *buckets.Bucket) (statements []any, err error) 
 	return statements, nil
 }
 
-// publicWriteStatements returns the rights that a public grant to write gives an anonymous
-// request, beyond those that versitygw knows.
+// publicWriteStatements returns the rights of an anonymous request under a public WRITE grant. It
+// lists only the rights that versitygw does not give by itself.
 func (c *call) publicWriteStatements(b *buckets.Bucket, acl auth.ACL) []any {
 	if !acl.IsPublic(auth.PermissionWrite) {
 		return nil

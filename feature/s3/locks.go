@@ -106,7 +106,7 @@ func (c *call) liftRetention(ctx fiber.Ctx) (*controllers.Response, error) {
 	}
 	err := auth.IsObjectLockRetentionPutAllowed(ctx, store{}, c.iam(), b.Name, key, version,
 		c.account(), &s3response.PutObjectRetentionInput{},
-		strings.EqualFold(ctx.Get("X-Amz-Bypass-Governance-Retention"), "true"))
+		strings.EqualFold(ctx.Get(bypassHeader), "true"))
 	if err != nil {
 		return out, err
 	}

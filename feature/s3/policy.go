@@ -93,7 +93,7 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
 		who := c.account().Access
 		isOwner := who == principal(b.Account)
-		bypasses := isOwner && c.r.Header.Get("X-Amz-Bypass-Governance-Retention") != ""
+		bypasses := isOwner && c.r.Header.Get(bypassHeader) != ""
 		granted, err := c.grantStatements(b)
 		switch {
 		case err != nil:

@@ -100,8 +100,9 @@ func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
 
 // A pin that waits for its search gets the blocks that a member has, or gets later.
 func TestWaitingPinsComeFromMembers(t *testing.T) {
-	round := 12 * testTimeout // of probes; it must not be what finds the blocks
-	if testing.Short() {      // with the race detector, so many pins would take most of the time
+	// A round of probes must outlast the test, or it would find the blocks by itself.
+	round := 12 * testTimeout
+	if testing.Short() { // the race detector is too slow for that many pins
 		round = 3 * testTimeout
 	}
 	for name, supply := range map[string]func(*rig, clusterapi.Pin, []ipld.Node){
