@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/xml"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -103,33 +102,25 @@ func (store) DeleteObjects(ctx context.Context,
 	})
 }
 
-// takeBatch takes the list of DeleteObjects away from versitygw, if that would refuse a part of it.
-// versitygw then refuses the empty list, and deleteBatch serves the request.
+// takeBatch takes the list of DeleteObjects away from versitygw, which refuses some valid lists.
+// versitygw then refuses the empty list, and deleteBatch serves the request. A malformed or
+// oversized list stays, for versitygw's own refusal.
 func (c *call) takeBatch() {
-	var asked struct { // unlike versitygw's type, this reads dates in the form of RFC 3339
-		Objects []types.ObjectIdentifier `xml:"Object"`
-		Quiet   bool                     `xml:"Quiet"`
-	}
 	body, batch := c.fast.Request.Body(), s3response.DeleteObjects{}
-	refused := xml.Unmarshal(body, &batch) != nil
-	if refused {
-		if xml.Unmarshal(body, &asked) != nil {
+	if xml.Unmarshal(body, &batch) != nil {
+		// Without versitygw's method UnmarshalXML, dates are read in the form of RFC 3339.
+		type plainBatch s3response.DeleteObjects
+		if xml.Unmarshal(body, (*plainBatch)(&batch)) != nil {
 			return
 		}
-		batch.Objects, batch.Quiet = asked.Objects, asked.Quiet
 	}
-	refused = refused || len(batch.Objects) == 0 ||
-		slices.ContainsFunc(batch.Objects, func(o types.ObjectIdentifier) bool {
-			return o.ETag != nil && text(o.VersionId) != "" ||
-				!utils.IsObjectNameValid(text(o.Key), routedStore{})
-		})
-	if refused && len(batch.Objects) <= maxPage {
+	if len(batch.Objects) <= maxPage {
 		c.batch = &batch
 		c.fast.Request.SetBodyString("<Delete/>")
 	}
 }
 
-// deleteBatch is versitygw's controller of DeleteObjects without its checks of the list's form.
+// deleteBatch is the controller of DeleteObjects. It authorizes each object by itself.
 func (c *call) deleteBatch(ctx fiber.Ctx) (*controllers.Response, error) {
 	name, asked := c.firstBucket.Name, c.batch.Objects
 	refusals, err := auth.VerifyObjectsAccess(ctx, store{},
