@@ -62,6 +62,30 @@ func testGrantedActions(c caller) {
 	anybody.do("DELETE /c?versionId=" + version).is(204)
 }
 
+// testWriteGrantLeavesTheBucket checks that a writer can neither open the bucket, nor end the
+// protection of its objects.
+func testWriteGrantLeavesTheBucket(c caller) {
+	bob, owned := c.as(c.bob), element("Rule", element("ObjectOwnership", "BucketOwnerEnforced"))
+	for _, grant := range []string{"X-Amz-Grant-Write: id=bob", "X-Amz-Acl: public-read-write"} {
+		c.do("PUT ?acl", grant).is(200)
+		for line, body := range map[string]string{
+			"PUT ?policy": policyWith(rule("Allow", "bob", "GetObject", "/*")),
+			"PUT ?website": element("WebsiteConfiguration",
+				element("IndexDocument", element("Suffix", "index.html"))),
+			"PUT ?versioning": element("VersioningConfiguration", element("Status", "Suspended")),
+			"PUT ?object-lock": element("ObjectLockConfiguration",
+				element("ObjectLockEnabled", "Enabled")),
+			"PUT ?ownershipControls": element("OwnershipControls", owned),
+			"DELETE ?policy":         "", "DELETE ?website": "", "DELETE ?ownershipControls": "",
+			"DELETE": "",
+		} {
+			bob.send(line, body).denied()
+		}
+		bob.put("a", hello)
+		bob.do("DELETE /a").is(204)
+	}
+}
+
 func testVersionRights(c caller) {
 	c.setVersioning("Enabled").is(200)
 	old, latest := c.put("a", "old").version(), c.put("a", "latest").version()

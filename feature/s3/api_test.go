@@ -71,6 +71,7 @@ func TestAPI(t *testing.T) {
 		"link-targets":       testLinkTargets,
 		"retention-race":     testRetentionRace,
 		"granted-actions":    testGrantedActions,
+		"grant-of-write":     testWriteGrantLeavesTheBucket,
 		"version-rights":     testVersionRights,
 		"attribute-rights":   testAttributeRights,
 		"locked-uploads":     testLockedUploads,

@@ -32,7 +32,8 @@ func (c *call) showACL() controllers.Controller {
 	return replyWith(auth.ParseACLOutput(stored, c.acl().Owner))
 }
 
-// grantedActions returns the actions that a permission allows to an account.
+// grantedActions returns the actions that a permission allows to an account. WRITE allows no
+// setting that could open the bucket or end the protection of its objects.
 func grantedActions(permission auth.Permission) []auth.Action {
 	switch permission {
 	case auth.PermissionRead:
@@ -52,11 +53,7 @@ func grantedActions(permission auth.Permission) []auth.Action {
 			auth.PutObjectTaggingAction, auth.PutObjectVersionTaggingAction,
 			auth.DeleteObjectTaggingAction, auth.DeleteObjectVersionTaggingAction,
 			auth.PutObjectAclAction, auth.PutObjectLegalHoldAction, auth.PutObjectRetentionAction,
-			auth.RestoreObjectAction,
-			auth.DeleteBucketAction, auth.DeleteBucketPolicyAction, auth.DeleteBucketWebsiteAction,
-			auth.PutBucketCorsAction, auth.PutBucketObjectLockConfigurationAction,
-			auth.PutBucketOwnershipControlsAction, auth.PutBucketPolicyAction,
-			auth.PutBucketTaggingAction, auth.PutBucketVersioningAction, auth.PutBucketWebsiteAction}
+			auth.RestoreObjectAction, auth.PutBucketCorsAction, auth.PutBucketTaggingAction}
 	case auth.PermissionReadAcp:
 		return []auth.Action{auth.GetBucketAclAction, auth.GetObjectAclAction}
 	case auth.PermissionWriteAcp:
