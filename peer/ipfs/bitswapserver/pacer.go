@@ -23,19 +23,28 @@ const (
 //
 // Bitswap has no confirmations. The pacer therefore sends markers: empty Bitswap streams, which the
 // client accepts or refuses only after it has received the earlier bytes.
+//
+// A quick confirmation alone does not show a fast line. The sender may have been held back by the
+// client's window, the rate or the disk, so the time for writing the bytes counts too.
 type pacer struct {
-	interval int // bytes between markers
-	unmarked int // bytes written since the last marker
-	// paused is the wait for the rate since the last marker. The line was idle meanwhile, so a quick
-	// confirmation does not show that it can carry more.
-	paused time.Duration
-	last   *marker
+	interval int       // bytes between markers
+	unmarked int       // bytes written since the last marker
+	resumed  time.Time // when the sender could begin with the unmarked bytes
+	last     *marker
 }
 
+func newPacer() pacer { return pacer{interval: firstInterval, resumed: time.Now()} }
+
 type marker struct {
-	bytes int                // written since the marker before
-	ahead int                // bytes that were unconfirmed when the marker was sent
+	own   span               // since the marker before
+	ahead span               // unconfirmed when the marker was sent
 	delay chan time.Duration // gets the time until the confirmation
+}
+
+// span is some written bytes.
+type span struct {
+	bytes int
+	took  time.Duration // without the waits for confirmations
 }
 
 // wrote notes bytes that were written to stream. At the end of an interval it sends a marker, and
@@ -45,17 +54,18 @@ func (p *pacer) wrote(ctx context.Context, stream network.Stream, bytes int) {
 	if p.unmarked < p.interval {
 		return
 	}
-	previous, paused := p.last, p.paused
-	next := &marker{bytes: p.unmarked, ahead: p.unmarked, delay: make(chan time.Duration, 1)}
-	p.last, p.unmarked, p.paused = next, 0, 0
+	previous, written := p.last, span{p.unmarked, time.Since(p.resumed)}
+	next := &marker{own: written, ahead: written, delay: make(chan time.Duration, 1)}
+	p.last, p.unmarked = next, 0
 	next.send(ctx, stream)
-	if previous == nil {
-		return
+	if previous != nil {
+		next.ahead.bytes += previous.own.bytes
+		next.ahead.took += previous.own.took
+		delay := max(<-previous.delay, previous.ahead.took, time.Millisecond)
+		window := int64(previous.ahead.bytes) * int64(targetDelay) / int64(delay)
+		p.interval = max(minInterval, int(min(window/2, 2*int64(p.interval), maxInterval)))
 	}
-	next.ahead += previous.bytes
-	delay := max(<-previous.delay, paused, time.Millisecond)
-	window := int64(previous.ahead) * int64(targetDelay) / int64(delay)
-	p.interval = max(minInterval, int(min(window/2, 2*int64(p.interval), maxInterval)))
+	p.resumed = time.Now()
 }
 
 // wait waits for the last marker. Closing the connection ends the wait.

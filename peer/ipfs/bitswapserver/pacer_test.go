@@ -18,6 +18,13 @@ type line struct {
 	free      time.Time // when the queue will be empty
 }
 
+// carry queues some bytes, and returns the time until they have left.
+func (l *line) carry(bytes int) time.Duration {
+	queued := max(0, time.Until(l.free)) + time.Duration(bytes)*time.Second/time.Duration(l.rate)
+	l.free = time.Now().Add(queued)
+	return queued
+}
+
 func (l *line) NewStream(context.Context) (network.Stream, error) {
 	return refusedStream{line: l, replied: l.free.Add(l.roundTrip)}, nil
 }
@@ -48,12 +55,11 @@ func TestPacerFillsTheLineButNotItsQueue(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
 				l := &line{rate: megabits * 125_000, roundTrip: roundTrip, free: began}
-				p := pacer{interval: firstInterval}
+				p := newPacer()
 				defer p.wait()
 				var longest time.Duration
 				for range 60 * l.rate / largeFrame {
-					queued := max(0, time.Until(l.free)) + largeFrame*time.Second/time.Duration(l.rate)
-					l.free, longest = time.Now().Add(queued), max(longest, queued)
+					longest = max(longest, l.carry(largeFrame))
 					p.wrote(t.Context(), refusedStream{line: l}, largeFrame)
 				}
 				if took := l.free.Sub(began); took > 66*time.Second || longest > 2200*time.Millisecond {
@@ -65,24 +71,37 @@ func TestPacerFillsTheLineButNotItsQueue(t *testing.T) {
 	}
 }
 
-// The line stays short of its capacity while many clients share the rate. Then they leave.
-func TestPacerAfterWaitsForTheRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &line{rate: 1_000_000, roundTrip: 30 * time.Millisecond, free: time.Now()}
-		p := pacer{interval: firstInterval}
-		defer p.wait()
-		var longest time.Duration
-		for piece := range 2000 {
-			if piece < 1000 && piece%4 == 0 {
-				<-time.After(time.Second / 2)
-				p.paused += time.Second / 2
+// Something else holds the sender back for a while. Quick confirmations then say nothing about the
+// capacity of the line.
+func TestPacerAfterOtherLimits(t *testing.T) {
+	for name, wait := range map[string]func(l *line, piece int) time.Duration{
+		"many clients share the rate": func(_ *line, piece int) time.Duration {
+			if piece%4 == 0 {
+				return time.Second / 2
 			}
-			queued := max(0, time.Until(l.free)) + largeFrame*time.Second/time.Duration(l.rate)
-			l.free, longest = time.Now().Add(queued), max(longest, queued)
-			p.wrote(t.Context(), refusedStream{line: l}, largeFrame)
+			return 0
+		},
+		"the client's window is small": func(l *line, _ int) time.Duration {
+			return time.Until(l.free) - time.Second/4
+		},
+		"blocks are read slowly": func(*line, int) time.Duration { return time.Second / 10 },
+	} {
+		run := func(t *testing.T) {
+			l := &line{rate: 1_000_000, roundTrip: 30 * time.Millisecond, free: time.Now()}
+			p := newPacer()
+			defer p.wait()
+			var longest time.Duration
+			for piece := range 2000 {
+				if piece < 1000 {
+					<-time.After(wait(l, piece))
+				}
+				longest = max(longest, l.carry(largeFrame))
+				p.wrote(t.Context(), refusedStream{line: l}, largeFrame)
+			}
+			if longest > 1500*time.Millisecond {
+				t.Errorf("the line's queue is up to %s", longest)
+			}
 		}
-		if longest > 2200*time.Millisecond {
-			t.Errorf("the line's queue is up to %s", longest)
-		}
-	})
+		t.Run(name, func(t *testing.T) { synctest.Test(t, run) })
+	}
 }

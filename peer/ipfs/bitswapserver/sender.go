@@ -50,7 +50,6 @@ func (s *sender) send(ctx context.Context, batch []reply) (written int, err erro
 // paused notes a wait for the rate. After a long one the next message gets a new stream, because
 // Helia resets an idle stream, and a write may not notice that.
 func (s *sender) paused(d time.Duration) {
-	s.pacer.paused += d
 	if d > idleTimeout {
 		s.closeStream()
 	}
@@ -67,7 +66,7 @@ func (s *sender) openStream(ctx context.Context) error {
 		return err
 	}
 	s.stream = stream
-	s.pacer = pacer{interval: firstInterval}
+	s.pacer = newPacer()
 	// Even a reset would block on a connection that the client does not read.
 	s.stopWatch = context.AfterFunc(ctx, func() { _ = stream.Conn().Close() })
 	return nil
