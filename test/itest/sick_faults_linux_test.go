@@ -38,7 +38,7 @@ func sicknesses() []sickness {
 		{"device hangs", api.AlertSick, api.VolumePacks, hungDevice},
 		{"packs are read-only", api.AlertSick, api.VolumePacks, readOnlyVolume("ipfs/packs")},
 		{"pins hang", api.AlertSick, api.VolumePins, hungPins},
-		{"pins are read-only", api.AlertSick, api.VolumePins, readOnlyVolume("ipfs/underlay-pins")},
+		{"pins are read-only", api.AlertSick, api.VolumePins, readOnlyPins},
 		{"packs are gone", api.AlertSick, api.VolumePacks, vanishedPacks},
 		{"syncs are slow", api.AlertSlow, api.VolumeLog, slowSyncs},
 		{"standard error blocks", "", "", blockedLog},
@@ -56,7 +56,7 @@ func hungVolume(folder string) func(*testing.T, *Peer) strike {
 }
 
 // hungPins starts a collection, which syncs the local pins. Other changes of them wait in memory,
-// and meet the fault only seconds later.
+// and meet the fault only after some hundred pins.
 func hungPins(t *testing.T, p *Peer) strike {
 	d := mountVolume(t, p, "ipfs/underlay-pins")
 	return func() func() {
@@ -65,6 +65,16 @@ func hungPins(t *testing.T, p *Peer) strike {
 			t.Error("the volume does not hang")
 		}
 		return thaw
+	}
+}
+
+// readOnlyPins starts a collection, for the same reason as hungPins.
+func readOnlyPins(t *testing.T, p *Peer) strike {
+	begin := readOnlyVolume("ipfs/underlay-pins")(t, p)
+	return func() func() {
+		cure := begin()
+		_ = p.impatient(time.Second).collect() // it may fail or not
+		return cure
 	}
 }
 
