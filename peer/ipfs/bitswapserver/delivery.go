@@ -55,7 +55,7 @@ func (o *outbox) pay(s *sender, q *queue, price func(paid int) int) error {
 	o.mu.Unlock()
 	began := time.Now()
 	err := o.budget.pay(ctx, &s.flow, price)
-	s.paused(time.Since(began))
+	s.closeIdleStream(time.Since(began))
 	return err
 }
 

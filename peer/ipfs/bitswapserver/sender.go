@@ -47,10 +47,10 @@ func (s *sender) send(ctx context.Context, batch []reply) (written int, err erro
 	return written, err
 }
 
-// paused notes a wait for the rate. After a long one the next message gets a new stream, because
-// Helia resets an idle stream, and a write may not notice that.
-func (s *sender) paused(d time.Duration) {
-	if d > idleTimeout {
+// closeIdleStream closes the stream after a long wait for the rate, so that the next message gets a
+// new one. Helia resets an idle stream, and a write may not notice that.
+func (s *sender) closeIdleStream(waited time.Duration) {
+	if waited > idleTimeout {
 		s.closeStream()
 	}
 }
