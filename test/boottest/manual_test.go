@@ -122,6 +122,7 @@ func (m *manual) runBook(p *docs.Page) {
 	h.fails(p.Take("rpc() {")+"\n"+p.Take("provide/stat"), "stats not available")
 	h.fails(strings.Replace(p.Take("certs renew"), "HOST", "example.org", 1), "orders no certificates")
 	h.fails(p.Take("backup stop"), "no job is running")
+	h.fails(p.Take("cold rm STORE"), "no place has it")
 	h.fails(p.Take("grep 'write failed'"), "") // none has failed
 
 	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
