@@ -25,6 +25,8 @@ func testVersionsWithETags(c caller) {
 		"X-Amz-Object-Lock-Retain-Until-Date: 2100-01-01T00:00:00Z"))
 	stored.header.Set("ETag", "other")
 	c.send("POST ?delete", batchOf(entryOf("a", stored))).lists("Code", "PreconditionFailed")
+	emptyTag := element("Key", "a") + element("ETag")
+	c.send("POST ?delete", batchOf(emptyTag)).lists("Code", "PreconditionFailed")
 	c.as(c.bob).send("POST ?delete", batchOf(a)).lists("Code", "AccessDenied")
 	c.send("POST ?delete", batchOf(a), payloadHeader+": "+strings.Repeat("0", 64)).
 		fails(400, "XAmzContentSHA256Mismatch")
