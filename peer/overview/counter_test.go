@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,6 +32,7 @@ type model struct {
 	pins     []clusterapi.Pin
 	statuses map[clusterapi.Cid]map[peer.ID]clusterapi.TrackerStatus
 	scanning peer.ID
+	slow     peer.ID // the member whose backlog never arrives in time
 	index    uint64
 	bytes    uint64 // the recorded size of each pin
 	// askedAll is the member that reports its pins as on no member, if any.
@@ -93,8 +95,12 @@ func (m modelPeer) summarize(listed reconcile.Partitions) ([]reconcile.Unavailab
 	return slices.Collect(maps.Values(groups)), cids
 }
 
-func (m modelPeer) BacklogAt(_ context.Context,
+func (m modelPeer) BacklogAt(ctx context.Context,
 	q reconcile.BacklogQuery) (reconcile.Backlog, error) {
+	if m.slow == m.id {
+		<-ctx.Done()
+		return reconcile.Backlog{}, ctx.Err()
+	}
 	summary, summed := m.summarize(q.Listed)
 	// The first pin has been removed meanwhile.
 	b := reconcile.Backlog{Known: m.scanning != m.id, Unavailable: summary,
@@ -325,6 +331,27 @@ func TestUnknownBacklog(t *testing.T) {
 	m.scanning = m.states[1].id
 	if got, err := c.fromTotals(t.Context(), m.states); got != nil || err != nil {
 		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+// A caller that never has time for the backlogs still gets a count in the end.
+func TestSlowBacklog(t *testing.T) {
+	m, c := newModel(t, 3)
+	m.pin("hff", 0, time.Hour)
+	m.slow = m.states[1].id
+	var serving sync.WaitGroup
+	serving.Go(func() { c.recount.serve(t.Context()) })
+	t.Cleanup(serving.Wait)
+
+	var got *count
+	testkit.Await(t, "the copies are counted", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		got = c.count(ctx, m.states)
+		return got != nil
+	})
+	if sole := got.soleCopies[m.states[0].id.String()]; sole != 1 {
+		t.Errorf("the first member has the only copy of %d pins, want 1", sole)
 	}
 }
 
