@@ -128,6 +128,8 @@ func TestGuardTrimsAppends(t *testing.T) {
 		wantCommit            uint64
 	}{
 		"follows on our log":             {14, 2, 16, 14, 15, 2, 16},
+		"empty, at the end of our log":   {14, 0, 16, 14, 0, 0, 14},
+		"commits more than it carries":   {14, 2, 20, 14, 15, 2, 16},
 		"follows on an entry of our log": {12, 2, 20, 12, 13, 2, 14},
 		"ends before our log does":       {11, 1, 20, 11, 12, 1, 12},
 		"empty, within our log":          {12, 0, 14, 12, 0, 0, 12},

@@ -65,23 +65,23 @@ func (g *Guard) relayAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	rpc.Respond(resp, err)
 }
 
-// trim adjusts a request that begins before the end of this peer's log.
+// trim adjusts a request to this peer's log.
 //
 // It lowers the commit index to the request's last entry. Upstream: raft's appendEntries bounds
 // that index by the end of the follower's log, not of the request. It would thus commit later
-// entries of a deposed leader.
+// entries of a deposed leader. If this peer is that leader, it may still be writing them.
 //
 // It also removes the entries that this peer's snapshot covers. The rest then claims to follow
 // entry 0, for which appendEntries looks up no previous entry. That is safe, since the leader's
 // entries and ours are equal up to the snapshot.
 func (g *Guard) trim(req *raft.AppendEntriesRequest) {
+	end := req.PrevLogEntry + uint64(len(req.Entries))
 	if req.PrevLogEntry >= g.raft.LastIndex() || isHeartbeat(req) {
-		// No change is needed if the request begins at or after the end of this peer's log.
+		req.LeaderCommitIndex = min(req.LeaderCommitIndex, end)
 		return
 	}
 	snapshot := g.installed(g.snapshot())
-	confirmed := max(snapshot, req.PrevLogEntry+uint64(len(req.Entries)))
-	req.LeaderCommitIndex = min(req.LeaderCommitIndex, confirmed)
+	req.LeaderCommitIndex = min(req.LeaderCommitIndex, max(snapshot, end))
 	var e raft.Log
 	if req.PrevLogEntry == 0 || req.PrevLogEntry > snapshot ||
 		g.log.GetLog(req.PrevLogEntry, &e) == nil {
