@@ -79,6 +79,9 @@ func TestSimulation(t *testing.T) {
 	took := time.Since(began)
 	t.Logf("%d schedules from seed %d in %v, %.1f/s: %+v", count, first, took.Round(time.Millisecond),
 		float64(count)/took.Seconds(), total)
+	if total.Stalls > 1+int(count)/500 {
+		t.Errorf("%d schedules stopped a peer, so their recovery was not checked", total.Stalls)
+	}
 	for what, n := range map[string]int{
 		"unknown outcomes": total.Unknown, "refusals": total.Refused, "conflicts": total.Conflicts,
 		"crashes": total.Crashes, "restarts": total.Restarts, "snapshots restored": total.Restores,
@@ -122,8 +125,13 @@ func simulate(t *testing.T, seed uint64, broke simSabotage) (simStats, error) {
 		if w, err = newWorld(seed, simPeers(seed), broke, nil); err != nil {
 			return
 		}
+		w.mayStall = true
 		w.run(simLength(seed))
+		beforeRecovery := len(w.faults)
 		w.finish()
+		if w.stats.Stalls > 0 { // that peer cannot recover, but the history is still checked
+			w.faults = w.faults[:beforeRecovery]
+		}
 		w.stats.Virtual = time.Since(began)
 	})
 	if err != nil {

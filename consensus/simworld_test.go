@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/raftguard"
 	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
@@ -42,6 +43,9 @@ type world struct {
 	hist  *history
 	// diverged is called for a peer that holds divergent entries. nil: that is a fault.
 	diverged func(*simPeer, error)
+	// mayStall lets a peer stop because a snapshot ends among its uncommitted entries. The daemon
+	// would then rejoin as a new member. Only the short logs of a simulation make that likely.
+	mayStall bool
 
 	background sync.WaitGroup // lives that are ending, faults, clients
 
@@ -56,7 +60,7 @@ type simStats struct {
 	Acked, Unknown, Refused, Reads, Conflicts     int
 	Crashes, Restarts, Terms, Restores, Handovers int
 	PartitionFaults, LossFaults, SlowFaults       int
-	HangFaults                                    int
+	HangFaults, Stalls                            int
 	// The longest time from the last fault to a healthy cluster.
 	Recovery time.Duration
 	Virtual  time.Duration
@@ -77,6 +81,7 @@ func (s *simStats) add(o simStats) {
 	s.LossFaults += o.LossFaults
 	s.SlowFaults += o.SlowFaults
 	s.HangFaults += o.HangFaults
+	s.Stalls += o.Stalls
 	s.Recovery = max(s.Recovery, o.Recovery)
 	s.Virtual += o.Virtual
 }
@@ -217,6 +222,8 @@ func (p *simPeer) start() error {
 	o.Fatal = func(err error) {
 		switch {
 		case l.crashed.Load():
+		case errors.Is(err, raftguard.ErrUncommitted) && p.w.mayStall:
+			p.w.count(func(s *simStats) { s.Stalls = 1 })
 		case errors.Is(err, ErrDiverged) && p.w.diverged != nil:
 			p.w.diverged(p, err)
 		default:

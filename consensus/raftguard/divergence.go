@@ -1,6 +1,7 @@
 package raftguard
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
@@ -17,6 +18,9 @@ import (
 // them. If they differ, this peer stops with ErrDiverged, and must not return under its old ID.
 //
 // Two entries can be compared by their terms, because no term has two leaders: see termfloor.go.
+
+// ErrUncommitted comes with ErrDiverged if the entry that differs is not known to be committed.
+var ErrUncommitted = errors.New("this peer has not applied that entry, but cannot drop it")
 
 // position identifies an entry in a cluster's history.
 type position struct{ index, term uint64 }
@@ -85,10 +89,15 @@ func (g *Guard) checkAppend(req *raft.AppendEntriesRequest) error {
 // such a snapshot.
 func (g *Guard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
-	if own, differs := g.compare(end, g.snapshot()); differs {
-		return divergedError(end, own)
+	snapshot := g.snapshot()
+	own, differs := g.compare(end, snapshot)
+	switch {
+	case !differs:
+		return nil
+	case end.index > max(snapshot.index, g.lastCommitted()):
+		return fmt.Errorf("%w; %w", divergedError(end, own), ErrUncommitted)
 	}
-	return nil
+	return divergedError(end, own)
 }
 
 func divergedError(theirs position, own uint64) error {

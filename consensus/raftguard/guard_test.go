@@ -192,6 +192,16 @@ func TestForeignEntries(t *testing.T) {
 	}
 }
 
+func TestForeignSnapshots(t *testing.T) {
+	for index, uncommitted := range map[uint64]bool{9: false, 10: false, 12: false, 13: true} {
+		err := testGuard(t).checkSnapshot(&raft.InstallSnapshotRequest{Term: 6, LastLogIndex: index,
+			LastLogTerm: 6})
+		if !errors.Is(err, pinset.ErrDiverged) || errors.Is(err, ErrUncommitted) != uncommitted {
+			t.Errorf("snapshot of entry %d: got %v", index, err)
+		}
+	}
+}
+
 // A peer with divergent entries reports that once, and takes part in nothing more.
 func TestGuardEnds(t *testing.T) {
 	g := testGuard(t)
