@@ -70,11 +70,19 @@ func (m *scaleMeter) newestSnapshot() (file string, index float64) {
 	return file, index
 }
 
-// measureSnapshots lets eight clients rename pins until the next snapshot.
+// awaitSnapshot returns the file and the log index of the first peer's next snapshot.
+func (m *scaleMeter) awaitSnapshot() (file string, index float64) {
+	file, before := m.newestSnapshot()
+	for index = before; index == before && syncs.Sleep(m.t.Context(), 100*time.Millisecond); {
+		file, index = m.newestSnapshot()
+	}
+	return file, index
+}
+
+// measureSnapshots lets eight clients rename pins for two snapshots. The first does not count,
+// because the large entries of the load have brought it forward.
 func (m *scaleMeter) measureSnapshots() {
 	lastIndex := func() float64 { return m.metric(m.first, "underlay_raft_last_index") }
-	began := lastIndex()
-	file, earlier := m.newestSnapshot()
 	var writes atomic.Int64
 	var done atomic.Bool
 	var clients errgroup.Group
@@ -88,13 +96,12 @@ func (m *scaleMeter) measureSnapshots() {
 			return err
 		})
 	}
-	later := earlier
-	for later == earlier && syncs.Sleep(m.t.Context(), 100*time.Millisecond) {
-		file, later = m.newestSnapshot()
-	}
+	_, earlier := m.awaitSnapshot()
+	began, writesBefore := lastIndex(), writes.Load()
+	file, later := m.awaitSnapshot()
 	done.Store(true)
 	m.must(nil, clients.Wait())
-	writesPerEntry := float64(writes.Load()) / (lastIndex() - began)
+	writesPerEntry := float64(writes.Load()-writesBefore) / (lastIndex() - began)
 	m.print("snapshot bytes for each write", m.bytesBelow(file)/(later-earlier)/writesPerEntry)
 }
 
