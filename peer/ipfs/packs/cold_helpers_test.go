@@ -110,10 +110,12 @@ func (d *coldDisk) rounds(n int) {
 	}
 }
 
-// repeat calls the step of a loop until it finds no work, or fails.
+// repeat calls the step of a loop until it finds no work, or fails. Like drain, it rests while the
+// place is in doubt.
 func (d *coldDisk) repeat(next func(context.Context) (bool, error)) error {
 	for {
-		if more, err := next(d.t.Context()); err != nil || !more {
+		more, err := next(d.t.Context())
+		if err != nil || !more || d.cold.currentHealth().doubt != nil {
 			return err
 		}
 	}

@@ -254,6 +254,7 @@ func (m *placeModel) checkLeaks() {
 	}
 	d := m.disks[0]
 	d.onStep = nil
+	d.probes(1) // an outage in the last hour may have left a doubt
 	for range 3*modelDelay + roundsPerDay {
 		d.rounds(1)
 		m.collect(d)
