@@ -333,9 +333,13 @@ func (m *model) has(hash string) bool {
 }
 
 func (m *model) check() {
+	m.Helper()
 	for hash := range m.needed() {
 		if !m.has(hash) {
-			m.Fatalf("the needed block %q is absent", m.data[hash])
+			m.Errorf("the needed block %q is absent; some cold packs are absent: %t", m.data[hash],
+				m.place != nil && m.place.store.HasAbsent())
+			m.checkCounted() // it would be worse if its pin still counted
+			m.FailNow()
 		}
 		if m.cached(hash) {
 			m.Fatalf("the needed block %q is only cached", m.data[hash])
