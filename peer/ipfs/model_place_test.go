@@ -123,3 +123,23 @@ func (m *model) loseObjects() {
 	})
 	m.repairInTwoParts()
 }
+
+// A crash must not bring back a pin whose block has been removed since its unpin.
+func TestBlockRmAfterAnUnpinSurvivesACrash(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4) { // some kills sync the pins themselves
+		m := newModel(t, seed, newTestPlace(t, 400))
+		leaf := m.all[0]
+		m.put(m.Context(), leaf)
+		m.pin(leaf)
+		testkit.Must(t, m.pins.pinner.Flush(m.Context()))
+		m.unpin(leaf)
+		removal := m.node.Blockstore.GCLock(m.Context())
+		testkit.Must(t, m.node.Blockstore.DeleteBlock(m.Context(), leaf))
+		removal.Unlock(m.Context())
+		m.place.cool(m.place.fillPack()) // this syncs the index
+		m.kill()
+		m.start()
+		m.check()
+	}
+}

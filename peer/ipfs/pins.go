@@ -83,6 +83,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 		return nil, fmt.Errorf("the node's blocks are in a %T, which protects no request",
 			node.Blockstore)
 	}
+	guard.syncPins = local.table.sync
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},

@@ -29,6 +29,8 @@ type protectedStore struct {
 	store    blockStore
 	holds    holds
 	removals *removalSlot
+	// syncPins syncs the local pins to the disk. NewLocalPins sets it.
+	syncPins func(context.Context) error
 	// requestWait is how long a command that removes blocks waits for earlier requests. Later ones do
 	// not wait for it.
 	requestWait time.Duration
@@ -42,6 +44,7 @@ type protectedStore struct {
 
 func replaceLocks(base blockstore.GCBlockstore, own nodeRepo) blockstore.GCBlockstore {
 	return &protectedStore{GCBlockstore: base, store: own.blocks, removals: own.removals,
+		syncPins:    func(context.Context) error { return nil },
 		requestWait: 2 * time.Second,
 		held:        make(map[uint32]int)}
 }

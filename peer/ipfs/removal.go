@@ -30,7 +30,8 @@ type removal struct {
 	mu   sync.Mutex
 	used *blockSet // the blocks used since the removal began
 	gcRound
-	ended chan struct{}
+	pinsSynced bool
+	ended      chan struct{}
 }
 
 // beginRemoval waits for another removal, and for some time for earlier requests.
@@ -66,6 +67,12 @@ func (p *protectedStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	defer r.mu.Unlock()
 	if r.used.has(c.Hash()) || !p.store.allowsRemoval(r.gcRound) {
 		return packs.ErrInUse
+	}
+	if !r.pinsSynced { // or a power cut could bring back a removed pin without its block
+		if err := p.syncPins(ctx); err != nil {
+			return err
+		}
+		r.pinsSynced = true
 	}
 	return p.GCBlockstore.DeleteBlock(blocks.IfUnusedSince(ctx, r.before), c)
 }
