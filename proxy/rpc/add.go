@@ -3,7 +3,6 @@ package rpc
 import (
 	"cmp"
 	"context"
-	"runtime"
 
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
@@ -95,18 +94,8 @@ type recentBlocks struct {
 // PinLock implements blockstore.GCLocker. An add locks once for each argument. The lock does not
 // protect the blocks of earlier arguments, so they are forgotten.
 func (r *recentBlocks) PinLock(ctx context.Context) blockstore.Unlocker {
-	growStack() // this is the adder's first call, so its stack is still shallow
 	r.Clear()
 	return r.GCLocker.PinLock(ctx)
-}
-
-// growStack gives the calling goroutine the stack that a whole add needs. The runtime would double
-// it three times, and walk up to sixty frames each time. That is 4 % of a small add's cost.
-//
-//go:noinline
-func growStack() {
-	var frame [40 << 10]byte
-	runtime.KeepAlive(&frame)
 }
 
 // syncedByPin is the repository of an add that pins its content. Kubo's adder syncs the blocks just
