@@ -27,6 +27,9 @@ func TestCollectorModelWithAPlace(t *testing.T) {
 				m.stepWithPlace()
 				m.check()
 			}
+			// A crash can leave an unknown object. Taken in later, it would bring garbage back.
+			m.stopPlace()
+			testkit.Must(t, place.store.ListCold(t.Context()))
 			m.settle()
 		})
 	}
