@@ -58,12 +58,12 @@ with_race_peers = rm -f bin/race/report.*; \
 	$(1); status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 race-units: race-program
 	$(call with_race_peers,$(TEST_RACE) $(UNITS))
-# The detector makes their bursts of fetches five times as expensive. Beside other tests that starves Raft on two
-# cores, so they run alone.
+# These need peers that keep their leader during a burst of fetches, and count their copies in half a second. The
+# detector makes that burst five times as expensive, which is too much for two cores. TestWaitingPinsAreRequestedAgain
+# has such a burst on one peer.
 BURSTS := ^Test(ReplacedDiskBeside)?UnavailablePins$$
 race-peers: race-program
 	$(call with_race_peers,$(TEST) -count 1 -run '$(EVERY_API)|Add|Pin|Copies' -skip '$(CLIENTS)|$(BURSTS)' ./test/itest && \
-		$(TEST) -count 1 -parallel 1 -run '$(BURSTS)' ./test/itest && \
 		$(TEST) -count 1 -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK))
 
 # make lint leaves this out, because it compiles all dependencies again for each platform.

@@ -44,8 +44,7 @@ type memberState struct {
 }
 
 // counter counts the copies of all pins, from the totals of the pinset and the backlog of each
-// member. If a backlog is unknown or late, it falls back on a recount. It is safe for concurrent
-// use.
+// member. If a backlog is unknown, it falls back on a recount. It is safe for concurrent use.
 type counter struct {
 	pins     Pins
 	backlogs backlogClient
@@ -79,16 +78,13 @@ func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
 // must be sorted by ID.
 func (c *counter) count(ctx context.Context, states []memberState) *count {
 	found, err := c.fromTotals(ctx, states)
-	switch {
-	case found != nil:
-		c.recount.abandon()
-		return found
-	case ctx.Err() != nil:
-		// The next caller may have no more time than this one. A recount outlives both.
-		return c.recount.request(states)
-	case err != nil:
+	if err != nil {
 		c.logger.Debug("cannot count the copies of the pins", "error", err)
 		return nil
+	}
+	if found != nil {
+		c.recount.abandon()
+		return found
 	}
 	return c.recount.recent(ctx, states)
 }

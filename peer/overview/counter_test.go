@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -334,24 +333,16 @@ func TestUnknownBacklog(t *testing.T) {
 	}
 }
 
-// A caller that never has time for the backlogs still gets a count in the end.
-func TestSlowBacklog(t *testing.T) {
+// A late member may be frozen, so an earlier recount must not stand in for its backlog.
+func TestLateBacklog(t *testing.T) {
 	m, c := newModel(t, 3)
-	m.pin("hff", 0, time.Hour)
+	m.pin("hhh", 0, time.Hour)
 	m.slow = m.states[1].id
-	var serving sync.WaitGroup
-	serving.Go(func() { c.recount.serve(t.Context()) })
-	t.Cleanup(serving.Wait)
-
-	var got *count
-	testkit.Await(t, "the copies are counted", func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		defer cancel()
-		got = c.count(ctx, m.states)
-		return got != nil
-	})
-	if sole := got.soleCopies[m.states[0].id.String()]; sole != 1 {
-		t.Errorf("the first member has the only copy of %d pins, want 1", sole)
+	c.recount.save(m.states, newCount(), time.Hour)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if got := c.count(ctx, m.states); got != nil {
+		t.Errorf("got %+v, want no count", got)
 	}
 }
 
