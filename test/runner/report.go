@@ -15,10 +15,13 @@ import (
 
 const modulePrefix = "github.com/underlay/underlay/"
 
+// repeatedLines is how many lines of each failed test's errors stand above the totals.
+const repeatedLines = 12
+
 // event is a line of `go test -json`.
 type event struct {
-	Action, Package, Test, Output string
-	Elapsed                       float64
+	Action, Package, Test, Output, OutputType string
+	Elapsed                                   float64
 }
 
 // test is a test or a subtest. Without a name it is its whole package.
@@ -37,6 +40,7 @@ type report struct {
 	output  map[test][]string  // of unfinished tests, including their subtests
 	running map[test]time.Time // since when
 	message map[test]string    // the last one of each unfinished test or subtest
+	errors  map[test][]string  // the first lines, including those of subtests
 	passed  int
 	skipped int // including subtests
 	failed  []test
@@ -44,7 +48,8 @@ type report struct {
 
 func newReport(out io.Writer) *report {
 	return &report{out: out, began: time.Now(), output: make(map[test][]string),
-		running: make(map[test]time.Time), message: make(map[test]string)}
+		running: make(map[test]time.Time), message: make(map[test]string),
+		errors: make(map[test][]string)}
 }
 
 func (r *report) Write(p []byte) (int, error) {
@@ -76,6 +81,9 @@ func (r *report) add(e event) {
 	case "output":
 		if !isFraming(e.Output) {
 			r.output[t] = append(r.output[t], e.Output)
+		}
+		if strings.HasPrefix(e.OutputType, "error") && len(r.errors[t]) < repeatedLines {
+			r.errors[t] = append(r.errors[t], e.Output)
 		}
 		if _, place, found := strings.Cut(e.Output, ".go:"); found {
 			_, r.message[exact], _ = strings.Cut(strings.TrimSpace(place), ": ")
@@ -158,6 +166,7 @@ func (r *report) finish(err error, processor time.Duration) bool {
 	if len(r.partial) > 0 {
 		fmt.Fprintf(r.out, "%s\n", r.partial)
 	}
+	r.repeatErrors()
 	result := "PASS"
 	if err != nil || len(r.failed) > 0 {
 		result = "FAIL (" + cmp.Or(join(r.failed), fmt.Sprint("see above: ", err)) + ")"
@@ -166,6 +175,16 @@ func (r *report) finish(err error, processor time.Duration) bool {
 		result, r.passed, len(r.failed), r.skipped, time.Since(r.began).Round(time.Second),
 		processor.Seconds())
 	return result == "PASS"
+}
+
+// repeatErrors prints the first errors of the failed tests again. In the full output the logs of
+// peers bury them, and CI may keep only its end.
+func (r *report) repeatErrors() {
+	for _, t := range r.failed {
+		if lines := r.errors[t]; len(lines) > 0 {
+			fmt.Fprintf(r.out, "first errors of %s:\n%s\n", t, strings.TrimRight(strings.Join(lines, ""), "\n"))
+		}
+	}
 }
 
 // printf prints a line after the time since the start.
