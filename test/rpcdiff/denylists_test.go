@@ -1,7 +1,10 @@
 package rpcdiff
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -27,6 +30,9 @@ func TestDenylists(t *testing.T) {
 	t.Setenv("IPFS_NS_MAP", "denied.example:"+root)
 	one := itest.Start(t, "--config", settingsFile(t, nil), "--peers", "1")
 	kubo := kuboTarget(t, readConfig(t, nodeRepo(one, one.Peers[0])+"/config"), nil)
+	ours := peersTarget(t, onePeer, one, newTurns(one.Peers[0].API))
+	awaitDenied(t, kubo, "denied.example") // the last rule
+	awaitDenied(t, ours, "denied.example")
 
 	steps := []step{
 		rpc("add", "raw-leaves=true", "wrap-with-directory=true", "pin=false").with(
@@ -48,6 +54,18 @@ func TestDenylists(t *testing.T) {
 		}
 		steps = append(steps, rpc("files/cp", "arg="+target, "arg=/copy").named("files/cp "+target))
 	}
-	check(t, testCase{"denylists", steps}, kubo,
-		[]*target{peersTarget(t, onePeer, one, newTurns(one.Peers[0].API))}, differences())
+	check(t, testCase{"denylists", steps}, kubo, []*target{ours}, differences())
+}
+
+// awaitDenied waits until a target refuses a name. Kubo reads its lists in the background, and may
+// answer before it has a single rule.
+func awaitDenied(t *testing.T, tg *target, name string) {
+	t.Helper()
+	itest.Eventually(t, time.Minute, func() error {
+		got, err := tg.send(t.Context(), rpc("name/resolve", "arg="+name), nil)
+		if err == nil && !strings.Contains(got.body, "is blocked and cannot be provided") {
+			err = fmt.Errorf("%s does not deny %s: %s", tg.name, name, got.body)
+		}
+		return err
+	})
 }
