@@ -181,8 +181,8 @@ func (r *report) finish(err error, processor time.Duration) bool {
 // peers bury them, and CI may keep only its end.
 func (r *report) repeatErrors() {
 	for _, t := range r.failed {
-		if lines := r.errors[t]; len(lines) > 0 {
-			fmt.Fprintf(r.out, "first errors of %s:\n%s\n", t, strings.TrimRight(strings.Join(lines, ""), "\n"))
+		if text := strings.TrimRight(strings.Join(r.errors[t], ""), "\n"); text != "" {
+			fmt.Fprintf(r.out, "first errors of %s:\n%s\n", t, text)
 		}
 	}
 }

@@ -58,12 +58,13 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestErrorsAreRepeated runs the real go command, which decides what counts as an error.
+// TestErrorsAreRepeated runs the real go command, because it marks the lines of errors.
 func TestErrorsAreRepeated(t *testing.T) {
 	cmd := exec.Command("go", "test", "-json", "-vet=off", "./testdata/failing")
 	var out strings.Builder
 	passed := run(cmd, &out)
-	_, end, _ := strings.Cut(out.String(), "first errors of test/runner/testdata/failing TestFails:\n")
+	_, end, _ := strings.Cut(out.String(),
+		"first errors of test/runner/testdata/failing TestFails:\n")
 	if passed || !strings.Contains(end, "got 1") || !strings.Contains(end, "want 2") ||
 		strings.Contains(end, "a log") || strings.Count(end, "\n") != repeatedLines+1 {
 		t.Errorf("passed: %t; output:\n%swant %d lines of errors above the totals", passed, &out,
