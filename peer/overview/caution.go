@@ -13,8 +13,8 @@ import (
 const cautionPrefix = "do not replace another disk yet: "
 
 // Caution returns the reason why no disk may be replaced now, or an empty string. It waits for
-// other peers for half a second at most. While they need longer, the copies are not counted, and
-// the caution stays: a late member may be frozen.
+// other peers for half a second at most. While they need longer, the caution stays unless an
+// overview has just counted the copies: a late member may be frozen.
 //
 // A peer cannot count the copies on a member that it cannot reach, and its caution would never end.
 // It then calls a member that reaches all others.

@@ -16,9 +16,14 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// backlogCost, multiplied by the number of pins in the members' backlogs, is how long a count stays
-// cached. A long backlog is slow to count, so it is counted less often.
-const backlogCost = 500 * time.Microsecond
+const (
+	// backlogCost, multiplied by the number of pins in the members' backlogs, is how long a count
+	// stays cached. A long backlog is slow to count, so it is counted less often.
+	backlogCost = 500 * time.Microsecond
+	// slowCost is the most time for each of those pins that a count may take without shortening its
+	// time in the cache. A count that takes longer has probably waited for a frozen member.
+	slowCost = 2 * time.Millisecond
+)
 
 // Pins reads the pins on this peer and their status on all peers.
 type Pins interface {
@@ -64,6 +69,7 @@ type derivedCount struct {
 	// index is the last log entry that is included in the totals.
 	index uint64
 	began time.Time
+	took  time.Duration
 	// backlog is the number of pins that are in at least one member's list.
 	backlog int
 }
@@ -110,7 +116,7 @@ func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count,
 	if err != nil || next.count == nil {
 		return nil, err
 	}
-	next.began = began
+	next.began, next.took = began, time.Since(began)
 	c.last = next
 	return next.count, nil
 }
@@ -123,8 +129,14 @@ func (d derivedCount) valid(called time.Time, states []memberState, index uint64
 	if d.count == nil || !slices.Equal(d.states, states) {
 		return false
 	}
-	return age <= time.Duration(d.backlog)*backlogCost ||
-		d.backlog == 0 && d.index == index && age < maxAge
+	return age <= d.lifetime() || d.backlog == 0 && d.index == index && age < maxAge
+}
+
+// lifetime is how long a count stays cached, from its start. It includes the time of the counting.
+// On a busy host a count would otherwise expire before it ends, and no caution would ever get one.
+func (d derivedCount) lifetime() time.Duration {
+	pins := time.Duration(d.backlog)
+	return min(d.took, pins*slowCost) + pins*backlogCost
 }
 
 // derive first counts every pin as stored on all its holders. It then corrects the count for each

@@ -346,6 +346,36 @@ func TestLateBacklog(t *testing.T) {
 	}
 }
 
+// A slow count of a long backlog is still cached at its end. One that has waited for a member is
+// not, and no count outlasts a change of the members' states.
+func TestSlowCountIsCached(t *testing.T) {
+	const ms = time.Millisecond
+	states := []memberState{{id: pintest.Peer(1), reachable: true}}
+	for name, row := range map[string]struct {
+		backlog     int
+		took, since time.Duration // since its end
+		want        bool
+	}{
+		"slow":                        {1800, 3000 * ms, 800 * ms, true},
+		"slow, and old":               {1800, 3000 * ms, 1000 * ms, false},
+		"quick":                       {1800, 50 * ms, 800 * ms, true},
+		"quick, and old":              {1800, 50 * ms, 1000 * ms, false},
+		"late member":                 {1800, 5000 * ms, 0, false},
+		"late member, short backlog":  {10, 1000 * ms, 0, false},
+		"no backlog, during counting": {0, 50 * ms, -10 * ms, false},
+	} {
+		d := derivedCount{count: newCount(), states: states, index: 1, began: time.Now(),
+			took: row.took, backlog: row.backlog}
+		called := d.began.Add(row.took + row.since)
+		if got := d.valid(called, states, 2); got != row.want {
+			t.Errorf("%s: cached is %t, want %t", name, got, row.want)
+		}
+		if d.valid(called, []memberState{{id: states[0].id}}, 2) {
+			t.Errorf("%s: still cached when a member is down", name)
+		}
+	}
+}
+
 // The first overview after a long time does not show the recount of that time.
 func TestRecountExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
