@@ -19,6 +19,9 @@ const (
 	largeRequest = 64 << 10
 	// flushTimeout is how long Close tries to send the last replies.
 	flushTimeout = time.Second
+	// maxOpening is how many calls of a route may open a stream at once. The others wait for the
+	// first stream, because a connection resets new streams while 256 wait to be accepted.
+	maxOpening = 32
 )
 
 // Endpoint serves the methods and feeds of one protocol, and calls those of other peers. After
@@ -48,6 +51,9 @@ type Endpoint struct {
 
 	mu      sync.Mutex
 	clients map[route]*client // the streams that take new calls
+	opening map[route]int     // the number of calls that are opening a stream
+	// opened wakes the waiting calls when one has opened its stream, or has failed to.
+	opened syncs.Broadcast
 }
 
 // route is the key that selects a call's persistent stream: the other peer, and whether the request
@@ -62,7 +68,7 @@ type route struct {
 // and feeds, and then calls Listen and, in the end, Close.
 func NewEndpoint(ctx context.Context, h host.Host, id protocol.ID) *Endpoint {
 	e := &Endpoint{host: h, protocol: id, handlers: make(map[string]handler),
-		clients: make(map[route]*client)}
+		clients: make(map[route]*client), opening: make(map[route]int)}
 	e.ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.drained, e.drain = context.WithCancel(context.Background())
 	e.flushing, e.abort = context.WithCancel(context.Background())
@@ -103,35 +109,94 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte) (*call, e
 	case len(body) > MaxMessage:
 		return nil, notDelivered(errTooLarge(len(body)))
 	}
-	r := route{to, len(body) > largeRequest}
-	c, _ := e.clientFor(r, nil)
-	if c == nil {
-		stream, err := e.host.NewStream(ctx, to, e.protocol)
-		if err != nil {
-			return nil, notDelivered(err)
-		}
-		var used bool
-		if c, used = e.clientFor(r, stream); !used {
-			_ = stream.Reset()
-		}
-	}
-	if c == nil {
-		return nil, notDelivered(errClosed)
+	c, err := e.clientFor(ctx, route{to, len(body) > largeRequest})
+	if err != nil {
+		return nil, notDelivered(err)
 	}
 	return c.begin(ctx, body)
 }
 
-// clientFor returns the client of a route's persistent stream, reserved for one call. If the route
-// has no usable stream, the argument opened becomes its persistent stream, and used is true. The
-// client is nil if there is neither a usable nor an opened stream, or if the endpoint is closed.
-func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bool) {
+// clientFor returns the client of a route's persistent stream, reserved for one call. It opens a
+// stream if the route has no usable one.
+func (e *Endpoint) clientFor(ctx context.Context, r route) (*client, error) {
+	for {
+		c, wait := e.reserveOrBeginOpening(r)
+		switch {
+		case c != nil:
+			return c, nil
+		case wait == nil:
+			return e.open(ctx, r)
+		}
+		select {
+		case <-wait:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// reserveOrBeginOpening returns a reserved client, or a channel to wait for before the next try.
+// If it returns neither, the caller must call open.
+func (e *Endpoint) reserveOrBeginOpening(r route) (_ *client, wait <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if c := e.reserve(r); c != nil {
+		return c, nil
+	}
+	if e.opening[r] == maxOpening {
+		return nil, e.opened.Next()
+	}
+	e.opening[r]++
+	return nil, nil
+}
+
+// reserve reserves a route's persistent stream for one call, or returns nil if there is no usable
+// one. The caller must hold e.mu.
+func (e *Endpoint) reserve(r route) *client {
 	if c := e.clients[r]; c != nil && c.reserve() {
-		return c, false
+		return c
 	}
 	delete(e.clients, r)
-	if opened == nil || !e.streams.Enter() {
+	return nil
+}
+
+// open opens a stream, and returns the route's client, reserved for one call. It drops the stream
+// if another call was faster.
+func (e *Endpoint) open(ctx context.Context, r route) (*client, error) {
+	defer e.endOpening(r)
+	stream, err := e.host.NewStream(ctx, r.to, e.protocol)
+	if err != nil {
+		return nil, err
+	}
+	c, used := e.adopt(r, stream)
+	if !used {
+		_ = stream.Reset()
+	}
+	if c == nil {
+		return nil, errClosed
+	}
+	return c, nil
+}
+
+func (e *Endpoint) endOpening(r route) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.opening[r]--; e.opening[r] == 0 {
+		delete(e.opening, r)
+	}
+	e.opened.Wake()
+}
+
+// adopt returns the route's client, reserved for one call. If the route has no usable stream, the
+// opened one becomes its persistent stream, and used is true. The client is nil if the endpoint is
+// closed.
+func (e *Endpoint) adopt(r route, opened network.Stream) (_ *client, used bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if c := e.reserve(r); c != nil {
+		return c, false
+	}
+	if !e.streams.Enter() {
 		return nil, false
 	}
 	c := newClient(e.ctx, opened)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/streamrpc"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -31,6 +32,7 @@ type countingHost struct {
 	host.Host
 	opened  atomic.Int64
 	refusal error
+	delay   time.Duration // of each new stream
 	// beforeWrite, unless nil, is called with the size of each write.
 	beforeWrite func(bytes int)
 }
@@ -41,6 +43,9 @@ func (h *countingHost) NewStream(ctx context.Context, to peer.ID,
 		return nil, h.refusal
 	}
 	h.opened.Add(1)
+	if h.delay > 0 && !syncs.Sleep(ctx, h.delay) {
+		return nil, ctx.Err()
+	}
 	s, err := h.Host.NewStream(ctx, to, ids...)
 	if err != nil || h.beforeWrite == nil {
 		return s, err
@@ -150,6 +155,46 @@ func TestConcurrentCallsShareAStream(t *testing.T) {
 		calls.Wait()
 		if r.host.opened.Load() != 1 || most.Load() < 4000 || most.Load() > 4096 {
 			t.Errorf("%d streams, and %d handlers at once", r.host.opened.Load(), most.Load())
+		}
+	})
+}
+
+// A connection resets new streams while 256 others wait to be accepted.
+func TestBurstOpensFewStreams(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.host.delay = time.Second
+		for _, when := range []string{"at first", "after a pause"} {
+			var calls sync.WaitGroup
+			for i := range 500 {
+				calls.Go(func() { r.mustCall(t, fmt.Sprint(i)) })
+			}
+			calls.Wait()
+			if opened := r.host.opened.Swap(0); opened == 0 || opened > 32 {
+				t.Errorf("%s: %d streams were opened", when, opened)
+			}
+			pass(time.Minute)
+		}
+	})
+}
+
+// A call that waits for others to open a stream ends with its own context, and not with theirs.
+func TestWaitForANewStream(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.host.delay = time.Minute
+		others, cancelOthers := context.WithCancel(t.Context())
+		for range 100 {
+			r.start(others, "")
+		}
+		own, cancel := context.WithCancel(t.Context())
+		cancelled, patient := r.start(own, ""), r.start(t.Context(), "")
+		cancel()
+		began := time.Now()
+		if err := <-cancelled; !errors.Is(err, streamrpc.ErrNotDelivered) || time.Since(began) > 0 {
+			t.Errorf("the cancelled call, after %s: %v", time.Since(began), err)
+		}
+		cancelOthers()
+		if err := <-patient; err != nil {
+			t.Errorf("the remaining call: %v", err)
 		}
 	})
 }
