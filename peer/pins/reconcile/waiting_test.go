@@ -171,7 +171,12 @@ func TestRepeatedPinsEndTheirSearchesWhileOthersWait(t *testing.T) {
 	t.Parallel()
 	g := newRig(t)
 	occupy(g.lanes[repeated])
-	pins, blocks := smallPins(newSearches + 1)
+	// Few slots stay free. On a busy host the first searches would end before all 256 have begun.
+	const free = 2 * freeExtensions
+	for range newSearches - free {
+		g.lanes[changed].running <- struct{}{}
+	}
+	pins, blocks := smallPins(free + 1)
 	g.startWithPins(nil)
 	g.eventually("the scan has ended", func() bool { return g.scansDone.Load() > 0 })
 	first := len(pins) - 1
