@@ -20,7 +20,8 @@ const (
 	// flushTimeout is how long Close tries to send the last replies.
 	flushTimeout = time.Second
 	// maxOpening is how many calls of a route may open a stream at once. The others wait for the
-	// first stream, because a connection resets new streams while 256 wait to be accepted.
+	// first stream, because a connection resets new streams while 256 wait to be accepted. Without a
+	// connection no call waits, since a dial may take seconds to fail.
 	maxOpening = 32
 )
 
@@ -131,6 +132,8 @@ func (e *Endpoint) clientFor(ctx context.Context, r route) (*client, error) {
 		case <-wait:
 		case <-ctx.Done():
 			return nil, ctx.Err()
+		case <-e.ctx.Done():
+			return nil, errClosed
 		}
 	}
 }
@@ -143,7 +146,7 @@ func (e *Endpoint) reserveOrBeginOpening(r route) (_ *client, wait <-chan struct
 	if c := e.reserve(r); c != nil {
 		return c, nil
 	}
-	if e.opening[r] == maxOpening {
+	if e.opening[r] >= maxOpening && e.host.Network().Connectedness(r.to) == network.Connected {
 		return nil, e.opened.Next()
 	}
 	e.opening[r]++

@@ -121,6 +121,13 @@ func (r *rig) mustCall(t *testing.T, in string) {
 	}
 }
 
+// connect connects the hosts, without a stream.
+func (r *rig) connect(t *testing.T) {
+	if err := r.host.Connect(t.Context(), peer.AddrInfo{ID: r.serverHost.ID()}); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // start makes a call in the background, and returns when it can get no further for now.
 func (r *rig) start(ctx context.Context, in string) <-chan error {
 	result := make(chan error, 1)
@@ -130,6 +137,16 @@ func (r *rig) start(ctx context.Context, in string) <-chan error {
 	}()
 	pass(10 * time.Millisecond)
 	return result
+}
+
+const slowOpenings = 100
+
+// startSlowOpenings starts more calls than may open a stream at once. Each stream takes a minute.
+func (r *rig) startSlowOpenings(ctx context.Context) {
+	r.host.delay = time.Minute
+	for range slowOpenings {
+		r.start(ctx, "")
+	}
 }
 
 // pass lets virtual time pass.
@@ -162,6 +179,7 @@ func TestConcurrentCallsShareAStream(t *testing.T) {
 // A connection resets new streams while 256 others wait to be accepted.
 func TestBurstOpensFewStreams(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
+		r.connect(t)
 		r.host.delay = time.Second
 		for _, when := range []string{"at first", "after a pause"} {
 			var calls sync.WaitGroup
@@ -180,11 +198,9 @@ func TestBurstOpensFewStreams(t *testing.T) {
 // A call that waits for others to open a stream ends with its own context, and not with theirs.
 func TestWaitForANewStream(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
-		r.host.delay = time.Minute
+		r.connect(t)
 		others, cancelOthers := context.WithCancel(t.Context())
-		for range 100 {
-			r.start(others, "")
-		}
+		r.startSlowOpenings(others)
 		own, cancel := context.WithCancel(t.Context())
 		cancelled, patient := r.start(own, ""), r.start(t.Context(), "")
 		cancel()
@@ -195,6 +211,30 @@ func TestWaitForANewStream(t *testing.T) {
 		cancelOthers()
 		if err := <-patient; err != nil {
 			t.Errorf("the remaining call: %v", err)
+		}
+	})
+}
+
+// A call that may not dial must fail at once, although many others are dialling.
+func TestNoWaitBehindDials(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.net.SetLink(r.host.ID(), r.serverHost.ID(), sim.Link{Blocked: true})
+		r.net.Disconnect(r.host.ID(), r.serverHost.ID())
+		r.startSlowOpenings(t.Context())
+		if opened := r.host.opened.Load(); opened != slowOpenings {
+			t.Errorf("%d of %d calls have reached the host", opened, slowOpenings)
+		}
+	})
+}
+
+func TestCloseEndsTheWaitForANewStream(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		r.connect(t)
+		r.startSlowOpenings(t.Context())
+		waiting, began := r.start(t.Context(), ""), time.Now()
+		r.caller.Close()
+		if err := <-waiting; !errors.Is(err, streamrpc.ErrNotDelivered) || time.Since(began) > 0 {
+			t.Errorf("after %s: %v", time.Since(began), err)
 		}
 	})
 }

@@ -346,8 +346,8 @@ func TestLateBacklog(t *testing.T) {
 	}
 }
 
-// A slow count of a long backlog is still cached at its end. One that has waited for a member is
-// not, and no count outlasts a change of the members' states.
+// A slow count of a long backlog is still cached at its end, unless it took far longer than the
+// backlog explains. No count outlasts a change of the members' states.
 func TestSlowCountIsCached(t *testing.T) {
 	const ms = time.Millisecond
 	states := []memberState{{id: pintest.Peer(1), reachable: true}}
