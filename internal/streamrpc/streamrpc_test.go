@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -121,13 +122,6 @@ func (r *rig) mustCall(t *testing.T, in string) {
 	}
 }
 
-// connect connects the hosts, without a stream.
-func (r *rig) connect(t *testing.T) {
-	if err := r.host.Connect(t.Context(), peer.AddrInfo{ID: r.serverHost.ID()}); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // start makes a call in the background, and returns when it can get no further for now.
 func (r *rig) start(ctx context.Context, in string) <-chan error {
 	result := make(chan error, 1)
@@ -179,7 +173,7 @@ func TestConcurrentCallsShareAStream(t *testing.T) {
 // A connection resets new streams while 256 others wait to be accepted.
 func TestBurstOpensFewStreams(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
-		r.connect(t)
+		testkit.Connect(t, r.host, r.serverHost)
 		r.host.delay = time.Second
 		for _, when := range []string{"at first", "after a pause"} {
 			var calls sync.WaitGroup
@@ -198,7 +192,7 @@ func TestBurstOpensFewStreams(t *testing.T) {
 // A call that waits for others to open a stream ends with its own context, and not with theirs.
 func TestWaitForANewStream(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
-		r.connect(t)
+		testkit.Connect(t, r.host, r.serverHost)
 		others, cancelOthers := context.WithCancel(t.Context())
 		r.startSlowOpenings(others)
 		own, cancel := context.WithCancel(t.Context())
@@ -229,7 +223,7 @@ func TestNoWaitBehindDials(t *testing.T) {
 
 func TestCloseEndsTheWaitForANewStream(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
-		r.connect(t)
+		testkit.Connect(t, r.host, r.serverHost)
 		r.startSlowOpenings(t.Context())
 		waiting, began := r.start(t.Context(), ""), time.Now()
 		r.caller.Close()
