@@ -35,6 +35,9 @@ func (r *rig) stopSearches() {
 	}
 }
 
+// stopRounds keeps the rounds of probes from finding blocks. Call it before the reconciler runs.
+func (r *rig) stopRounds() { r.prober.batch = 0 }
+
 func occupy(lane *searchLane) {
 	for range cap(lane.running) {
 		lane.running <- struct{}{}
@@ -100,11 +103,6 @@ func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
 
 // A pin that waits for its search gets the blocks that a member has, or gets later.
 func TestWaitingPinsComeFromMembers(t *testing.T) {
-	// A round of probes must outlast the test, or it would find the blocks by itself.
-	round := 12 * testTimeout
-	if testing.Short() { // the race detector is too slow for that many pins
-		round = 3 * testTimeout
-	}
 	for name, supply := range map[string]func(*rig, clusterapi.Pin, []ipld.Node){
 		"a member returns": func(r *rig, _ clusterapi.Pin, blocks []ipld.Node) { r.addMember(blocks) },
 		"they are stored here": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) {
@@ -122,10 +120,12 @@ func TestWaitingPinsComeFromMembers(t *testing.T) {
 			g := newRig(t)
 			g.stopSearches()
 			pin, blocks := wideTree(t, name)
-			pins := []clusterapi.Pin{pin}
-			if name != "they are stored here" {
-				others, _ := smallPins(probeBatch * int(round/probeInterval))
-				pins = append(pins, others...)
+			pins, _ := smallPins(10)
+			pins = append(pins, pin)
+			if name == "they are stored here" {
+				g.prober.minRound = 0 // the first round may come before the blocks
+			} else {
+				g.stopRounds()
 			}
 			g.startWithPins(pins)
 			g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })

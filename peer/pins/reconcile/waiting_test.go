@@ -135,7 +135,7 @@ func TestRequestedPinIsSearchedAtOnce(t *testing.T) {
 	}
 }
 
-// The cluster is asked again for all waiting pins, long before their probes. The pins that are
+// The cluster is asked again for all waiting pins, without their probes. The pins that are
 // still unavailable stay out of the lanes for new and for requested pins.
 func TestAllWaitingPinsAreRetried(t *testing.T) {
 	for name, retry := range map[string]func(*rig){
@@ -150,7 +150,8 @@ func TestAllWaitingPinsAreRetried(t *testing.T) {
 			t.Parallel()
 			g := newRig(t)
 			g.stopSearches()
-			pins, blocks := smallPins(probeBatch * int(2*testTimeout/probeInterval))
+			g.stopRounds()
+			pins, blocks := smallPins(100)
 			g.feed.set(pins...)
 			g.startWithPins(pins)
 			g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
