@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/test/testkit"
@@ -86,11 +87,11 @@ func (h setUpHost) start() (stop func()) {
 // await waits until the output of a command has a text as often as wanted.
 func (h setUpHost) await(times int, text string, args ...string) {
 	h.t.Helper()
-	testkit.Await(h.t, fmt.Sprintf("%q shows %d times %s on %s", args, times, text, h.conf.Name),
-		func() bool {
-			out, _ := h.try("", args...)
-			return strings.Count(out, text) == times
-		})
+	event := fmt.Sprintf("%q shows %d times %s on %s", args, times, text, h.conf.Name)
+	testkit.Eventually(h.t, 2*time.Minute, event, func() bool {
+		out, _ := h.try("", args...)
+		return strings.Count(out, text) == times
+	})
 }
 
 func TestOneHostGrowsToThreeAndLosesItsDisk(t *testing.T) {

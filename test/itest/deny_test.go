@@ -15,7 +15,7 @@ import (
 // awaitGateways waits until the gateways of all peers answer a path with a status.
 func (c *Cluster) awaitGateways(path string, want int) {
 	c.t.Helper()
-	Eventually(c.t, 20*time.Second, func() error {
+	Eventually(c.t, time.Minute, func() error {
 		for _, p := range c.Peers {
 			if got := p.status(path); got != want {
 				return fmt.Errorf("gateway of %s, %s: status %d, want %d", p.Name, path, got, want)

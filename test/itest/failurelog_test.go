@@ -46,7 +46,7 @@ func TestOneLineForOneFailure(t *testing.T) {
 	expect := func(event string, p *Peer, want ...string) {
 		t.Helper()
 		if len(want) > 0 {
-			Eventually(t, 20*time.Second, func() error {
+			Eventually(t, time.Minute, func() error { // a heartbeat first dials for 15 s
 				if got := p.warnings(t, before[p]); len(got) < len(want) {
 					return fmt.Errorf("%s: %s has logged %q, want %q", event, p.Name, got, want)
 				}

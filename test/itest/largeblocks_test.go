@@ -125,7 +125,7 @@ func testLargestBlockInFiles(t *testing.T, c *Cluster) {
 		t.Fatalf("the block has %d bytes", size)
 	}
 	c.must(p.Upload("block/put?allow-big-block=true&cid-codec=dag-pb", file.RawData()))
-	Eventually(t, time.Minute, func() error { // on a busy machine, a member sends the block too late
+	Eventually(t, 3*time.Minute, func() error { // on a busy machine, a member sends it too late
 		_, err := p.RPC("files/cp", "/ipfs/"+file.Cid().String(), "arg=/largest")
 		return err
 	})

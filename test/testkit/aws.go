@@ -27,7 +27,7 @@ func EmulateAWS(t testing.TB) (url string) {
 		_ = server.Wait()
 	})
 	url = "http://" + loopback(port)
-	Eventually(t, time.Minute, "the emulator answers", func() bool {
+	Eventually(t, 3*time.Minute, "the emulator answers", func() bool {
 		res, err := http.Get(url + "/moto-api/data.json")
 		if err != nil {
 			return false

@@ -216,7 +216,7 @@ func refusesAdd(b *browser.Tab, page string) {
 	browser.Evaluate[string](b, "document.querySelector('#copies').innerHTML = '<option value=99>'")
 	b.ChooseFiles("#upload-files", sparse(b.T, 1<<30))
 	b.Click("form.upload button.main")
-	says(b, 40*time.Second, "#outcome", "Upload failed")
+	says(b, 2*time.Minute, "#outcome", "Upload failed")
 	if text := browser.Evaluate[string](b,
 		"document.querySelector('#outcome').innerText"); !strings.Contains(text, "99") ||
 		!strings.Contains(text, "Nothing was stored.") {

@@ -35,8 +35,12 @@ const (
 	other = peer.ID("another peer")
 )
 
-// testTimeout bounds waits. It is long enough for a loaded machine.
-const testTimeout = 20 * time.Second
+const (
+	// testTimeout bounds waits. It is long enough for a loaded machine.
+	testTimeout = 20 * time.Second
+	// bulkTimeout bounds waits for the work on thousands of pins.
+	bulkTimeout = 2 * time.Minute
+)
 
 // feed is a pinset in a map. A read before it is ready fails the test.
 type feed struct {

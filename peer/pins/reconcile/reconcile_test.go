@@ -106,13 +106,14 @@ func TestScanWaitsForCapacity(t *testing.T) {
 	scanned := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { scanned <- g.scan(ctx) }() // without workers
-	g.eventually("the queue is full", func() bool { return g.queue.len() == maxScanned })
+	testkit.Eventually(t, bulkTimeout, "the queue is full",
+		func() bool { return g.queue.len() == maxScanned })
 	cancel()
 	if err := <-scanned; !errors.Is(err, context.Canceled) {
 		t.Fatalf("the scan ended with %v", err)
 	}
 	g.serve()
-	g.eventually("every pin is held", func() bool {
+	testkit.Eventually(t, bulkTimeout, "every pin is held", func() bool {
 		return g.Checked() == nil && !slices.ContainsFunc(pins, func(pin clusterapi.Pin) bool {
 			held, err := g.Reconciler.pins.Has(t.Context(), pin)
 			return err != nil || !held

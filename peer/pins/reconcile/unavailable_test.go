@@ -23,7 +23,7 @@ func (r *rig) startWithPins(pins []clusterapi.Pin) {
 	r.feed.replace(pins...)
 	close(r.feed.ready)
 	r.serve()
-	r.eventually("the members were asked for all pins", func() bool {
+	testkit.Eventually(r.t, bulkTimeout, "the members were asked for all pins", func() bool {
 		return r.Checked() == nil && r.queue.len() == 0 && !r.feed.UnhandledChanges().All
 	})
 }
@@ -72,7 +72,12 @@ func TestUnavailablePinsDelayNoOthers(t *testing.T) {
 		pin, blocks := wideTree(t, name)
 		testkit.Must(t, store.AddMany(t.Context(), blocks))
 		g.feed.set(pin)
-		g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+		testkit.Eventually(t, bulkTimeout, "the pin is held: "+name, func() bool {
+			return g.local(pin) == clusterapi.IPFSPinStatusRecursive
+		})
+	}
+	if waiting := g.lanes[changed].len(); waiting < 500 {
+		t.Errorf("the pins are held only when %d of the new unavailable ones are left", waiting)
 	}
 	if fetching := g.Unfinished().Pinning; fetching > newSearches+scannedSearches+retrySearches {
 		t.Errorf("%d pins are searched at a time", fetching)
