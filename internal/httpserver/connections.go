@@ -7,12 +7,17 @@ import (
 	"time"
 )
 
-// drainIdleTimeout is how long a connection without a request stays open while the server drains.
-// It is long enough for a request that the client has just sent to arrive.
-const drainIdleTimeout = 250 * time.Millisecond
+const (
+	// drainIdleTimeout is how long a connection without a request stays open while the server drains.
+	// It is long enough for a request that the client has just sent to arrive.
+	drainIdleTimeout = 250 * time.Millisecond
+	// drainNewTimeout is the time that a new connection has for its first request. Its client is about
+	// to send one, perhaps after a TLS handshake or a lost packet, and would not repeat it.
+	drainNewTimeout = 2 * time.Second
+)
 
-// connections maps each open connection to the time when it became idle. Zero means that a request
-// is running.
+// connections maps each open connection to the time from which a drain may close it. Zero means
+// that a request is running.
 type connections struct {
 	mu   sync.Mutex
 	open map[net.Conn]time.Time
@@ -25,8 +30,10 @@ func (c *connections) setState(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch state {
-	case http.StateNew, http.StateIdle:
-		c.open[conn] = time.Now()
+	case http.StateNew:
+		c.open[conn] = time.Now().Add(drainNewTimeout)
+	case http.StateIdle:
+		c.open[conn] = time.Now().Add(drainIdleTimeout)
 	case http.StateActive:
 		c.open[conn] = time.Time{}
 	case http.StateClosed, http.StateHijacked:
@@ -34,20 +41,17 @@ func (c *connections) setState(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// closeIdle closes the connections that have been idle for drainIdleTimeout, counted from began at
-// the earliest. It returns the number of open connections, including the ones just closed.
+// closeIdle closes the connections whose time for a request is over, but none in the first
+// drainIdleTimeout after began. It returns the number of open ones, including those just closed.
 func (c *connections) closeIdle(began time.Time) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	for conn, since := range c.open {
-		if since.IsZero() {
-			continue
-		}
-		if since.Before(began) {
-			since = began
-		}
-		if now.Sub(since) >= drainIdleTimeout {
+	if now.Sub(began) < drainIdleTimeout {
+		return len(c.open)
+	}
+	for conn, deadline := range c.open {
+		if !deadline.IsZero() && !now.Before(deadline) {
 			_ = conn.Close() // the client is gone if this fails
 		}
 	}

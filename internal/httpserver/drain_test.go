@@ -166,7 +166,21 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 		{"one on which nothing was ever asked", func(t *testing.T, l *testkit.Pipes) func() {
 			c := dialPipe(l)
 			return func() { _, _ = c.closed(), c.Close() }
+		}, drainNewTimeout},
+		{"one that has been unused for long", func(t *testing.T, l *testkit.Pipes) func() {
+			c := dialPipe(l)
+			time.Sleep(drainNewTimeout)
+			return func() { _, _ = c.closed(), c.Close() }
 		}, drainIdleTimeout},
+		{"one with a late first request", func(t *testing.T, l *testkit.Pipes) func() {
+			c := dialPipe(l)
+			return func() {
+				time.Sleep(drainNewTimeout / 2)
+				if last, err := c.request(); err != nil || !last {
+					t.Errorf("the first request: last %t, %v", last, err)
+				}
+			}
+		}, drainNewTimeout / 2},
 		{"one with a last request", func(t *testing.T, l *testkit.Pipes) func() {
 			c := kept(t, l)
 			return func() {

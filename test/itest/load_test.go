@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"syscall"
@@ -49,6 +50,9 @@ type writer struct {
 	peers []*Peer
 	adds  bool // adds files too, besides pins
 	pace  time.Duration
+	// mayCut reports whether a stopping peer may close a connection before it has read the request. It
+	// may be nil.
+	mayCut func() bool
 }
 
 // through returns one writer for each peer, which uses no other peer.
@@ -58,7 +62,8 @@ func through(peers []*Peer, adds bool, pace time.Duration) (writers []writer) {
 		what = "pins and files"
 	}
 	for _, p := range peers {
-		writers = append(writers, writer{what + " through " + p.Name, []*Peer{p}, adds, pace})
+		writers = append(writers, writer{name: what + " through " + p.Name, peers: []*Peer{p}, adds: adds,
+			pace: pace})
 	}
 	return writers
 }
@@ -115,7 +120,9 @@ func (l *load) add(w writer, n int, text string) error {
 func (w writer) send(n int, request func(*Peer) error) (err error) {
 	for i := range w.peers {
 		err = request(w.peers[(n+i)%len(w.peers)])
-		if !errors.Is(err, syscall.ECONNREFUSED) && !isStatus(err, http.StatusServiceUnavailable) {
+		cut := errors.Is(err, io.EOF) && w.mayCut != nil && w.mayCut()
+		if !cut && !errors.Is(err, syscall.ECONNREFUSED) &&
+			!isStatus(err, http.StatusServiceUnavailable) {
 			break
 		}
 	}
@@ -164,7 +171,7 @@ func writesThatNeverFail(r *faultRun) workload {
 	others := r.Others(r.victim)
 	l := r.startLoad(fmt.Sprint("epoch ", r.epoch), slices.Concat(
 		through(others, false, 5*time.Millisecond), through(others, true, 20*time.Millisecond),
-		[]writer{{"pins through a load balancer", r.Peers, false, 5 * time.Millisecond}})...)
+		[]writer{{name: "pins through a load balancer", peers: r.Peers, pace: 5 * time.Millisecond}})...)
 	l.writes, l.files, l.flawless = 100, 3, true
 	return l
 }

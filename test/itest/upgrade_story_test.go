@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,6 +23,10 @@ type upgradeStory struct {
 	key    api.S3Key
 	// robot and anna are the stores as a token and a user see them.
 	robot, anna []*Peer
+
+	// oldStops is set while a peer of the past release is replaced under load. Such a peer closes a
+	// new connection whose request is 250 ms late.
+	oldStops atomic.Bool
 
 	rounds int
 	things []ownedThing
@@ -49,18 +54,18 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 // upgradeAndRollBack upgrades one peer after the other, and then rolls each back. No write may
 // fail. It returns the end of the rollback period.
 func (s *upgradeStory) upgradeAndRollBack() time.Time {
-	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
-		writer{"user", s.anna, false, 500 * time.Millisecond})
+	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond, s.oldStops.Load},
+		writer{"user", s.anna, false, 500 * time.Millisecond, s.oldStops.Load})
 	leader := s.Leader()
 	followers := s.Others(leader)
-	s.switchTo(followers[0], "")
+	s.switchUnderLoad(followers[0], "")
 	l.awaitAcks(4, 1)
 	s.checkMemberCalls(s.add(leader, []byte("asked for"), ""))
 	// The overwrites start only now, because checkMemberCalls collects their unpinned uploads.
 	awaitOverwrites, endOverwrites := s.startOverwrites()
 	move := func(program string, peers ...*Peer) {
 		for _, p := range peers {
-			s.switchTo(p, program)
+			s.switchUnderLoad(p, program)
 			l.awaitAcks(4, 1)
 			awaitOverwrites()
 		}
@@ -84,6 +89,12 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	l.end()
 	l.expectNoFailures()
 	return week
+}
+
+func (s *upgradeStory) switchUnderLoad(p *Peer, program string) {
+	s.oldStops.Store(p.program == s.old)
+	defer s.oldStops.Store(false)
+	s.switchTo(p, program)
 }
 
 // upgradeAgain upgrades one peer, restores its backup through an old peer, and upgrades the rest.
