@@ -263,8 +263,9 @@ func (p *Peer) openSettings(context.Context) error {
 
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
-		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
-		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, OnRelease: p.maintainer.Release, Logger: p.logger,
+		ID: p.ID(), Name: p.opts.Name, Node: reconcile.KuboNode(p.node), Pins: p.localPins,
+		Feed: p.consensus, Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Logger: p.logger,
+		OnRelease:  p.maintainer.Release,
 		Checkpoint: p.takeCheckpoint(),
 		Members:    func(ctx context.Context) ([]peer.ID, error) { return p.members.StoringMembers(ctx) },
 		Share:      func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },

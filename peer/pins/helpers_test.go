@@ -40,8 +40,8 @@ func start(t *testing.T) *running {
 	testkit.Must(t, err)
 	alive := func(id peer.ID) bool { return id == h.ID() }
 	var status *holdings.Holdings
-	follows := reconcile.New(reconcile.Options{ID: h.ID(), Node: node, Pins: local, Feed: c,
-		Workers: 1, Logger: log,
+	follows := reconcile.New(reconcile.Options{ID: h.ID(), Node: reconcile.KuboNode(node),
+		Pins: local, Feed: c, Workers: 1, Logger: log,
 		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return status.Confirmed(ctx, pin, index)
 		}})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -18,7 +19,7 @@ func TestStartFromCheckpoint(t *testing.T) {
 		"snapshot": func(r *rig) { r.feed.changes.All = true },
 		"damage":   (*rig).Rescan,
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			pins, blocks := smallPins(4)
 			pending, removed, changed, unlisted := pins[0], pins[1], pins[2], pins[3]
@@ -48,41 +49,43 @@ func TestStartFromCheckpoint(t *testing.T) {
 
 // A checkpoint has all unfinished work. There is none if some work may be unknown.
 func TestCheckpointOfAStop(t *testing.T) {
-	g := newRig(t)
-	g.confirm = func(clusterapi.Pin) bool { return false }
-	pins, blocks := smallPins(4)
-	held, unavailable, unhandled, failedCommit := pins[0], pins[1], pins[2], pins[3]
-	surplus := g.addTree("surplus").pinOn(other)
-	g.add(blocks[0])
-	g.feed.replace(held, unavailable, surplus)
-	g.feed.changes.All = false
-	if g.Checkpoint() != nil {
-		t.Error("there is a checkpoint before the first scan")
-	}
-	close(g.feed.ready)
-	ctx, stop := context.WithCancel(t.Context())
-	served := make(chan error)
-	go func() { served <- g.Serve(ctx) }()
-	g.eventually("only the search is left", func() bool {
-		return g.Checked() == nil && len(g.pendingCids()) == 1 && len(g.queue.list()) == 1
-	})
-	stop()
-	testkit.Must(t, <-served)
-	g.feed.set(unhandled)
-	unlock := g.pins.Lock(failedCommit.Cid.Cid)
-	if g.Checkpoint() != nil {
-		t.Error("there is a checkpoint during a commit")
-	}
-	g.Hint(failedCommit.Cid.Cid)
-	unlock()
-	got := g.Checkpoint().Unsettled
-	for _, pin := range []clusterapi.Pin{unavailable, surplus, unhandled, failedCommit, held} {
-		if listed := slices.Contains(got, pin.Cid); listed == (pin.Cid == held.Cid) {
-			t.Errorf("pin %s is listed: %t", pin.Cid, listed)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		g.confirm = func(clusterapi.Pin) bool { return false }
+		pins, blocks := smallPins(4)
+		held, unavailable, unhandled, failedCommit := pins[0], pins[1], pins[2], pins[3]
+		surplus := g.addTree("surplus").pinOn(other)
+		g.add(blocks[0])
+		g.feed.replace(held, unavailable, surplus)
+		g.feed.changes.All = false
+		if g.Checkpoint() != nil {
+			t.Error("there is a checkpoint before the first scan")
 		}
-	}
-	g.Rescan()
-	if g.Checkpoint() != nil {
-		t.Error("there is a checkpoint although a scan is due")
-	}
+		close(g.feed.ready)
+		ctx, stop := context.WithCancel(t.Context())
+		served := make(chan error)
+		go func() { served <- g.Serve(ctx) }()
+		g.eventually("only the search is left", func() bool {
+			return g.Checked() == nil && len(g.pendingCids()) == 1 && len(g.queue.list()) == 1
+		})
+		stop()
+		testkit.Must(t, <-served)
+		g.feed.set(unhandled)
+		unlock := g.pins.Lock(failedCommit.Cid.Cid)
+		if g.Checkpoint() != nil {
+			t.Error("there is a checkpoint during a commit")
+		}
+		g.Hint(failedCommit.Cid.Cid)
+		unlock()
+		got := g.Checkpoint().Unsettled
+		for _, pin := range []clusterapi.Pin{unavailable, surplus, unhandled, failedCommit, held} {
+			if listed := slices.Contains(got, pin.Cid); listed == (pin.Cid == held.Cid) {
+				t.Errorf("pin %s is listed: %t", pin.Cid, listed)
+			}
+		}
+		g.Rescan()
+		if g.Checkpoint() != nil {
+			t.Error("there is a checkpoint although a scan is due")
+		}
+	})
 }

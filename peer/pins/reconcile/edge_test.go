@@ -22,8 +22,7 @@ func TestEdgeGivesUpEveryCopy(t *testing.T) {
 		"on another peer": {func(tr tree) clusterapi.Pin { return tr.pinOn(other) },
 			AwaitReply{Gone: true, Surplus: true}, AwaitReply{Gone: true}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			g.edge = true
 			var confirmed atomic.Bool

@@ -37,7 +37,7 @@ var (
 
 // fetch fetches the root of a pin if that is missing, and otherwise the other blocks.
 func (a *attempt) fetch(ctx context.Context, pin clusterapi.Pin) error {
-	hasRoot, err := a.node.Blockstore.Has(ctx, pin.Cid.Cid)
+	hasRoot, err := a.node.HasBlock(ctx, pin.Cid.Cid)
 	switch {
 	case err != nil:
 		return err

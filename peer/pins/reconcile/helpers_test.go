@@ -5,29 +5,23 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
-	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
-	kuboconfig "github.com/ipfs/kubo/config"
-	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/reach"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 const (
@@ -36,7 +30,7 @@ const (
 )
 
 const (
-	// testTimeout bounds waits. It is long enough for a loaded machine.
+	// testTimeout bounds waits. On the real clock it is long enough for a loaded machine.
 	testTimeout = 20 * time.Second
 	// bulkTimeout bounds waits for the work on thousands of pins.
 	bulkTimeout = 2 * time.Minute
@@ -218,44 +212,44 @@ func (f *feed) Scan(_ context.Context, q pinset.Query,
 	return "", nil
 }
 
-// rig is a reconciler on a real node.
+// rig is a reconciler with its feed and its node.
 type rig struct {
 	*Reconciler
-	feed *feed
-	node *core.IpfsNode
-	pins *ipfs.LocalPins
-	dir  string
-	t    testing.TB
+	feed   *feed
+	node   testNode
+	t      testing.TB
+	settle func() // on the virtual clock, waits until all other goroutines are blocked
 	// confirm replies for the other holders. Set it before the reconciler runs.
 	confirm func(clusterapi.Pin) bool
 }
 
-// newRig makes a reconciler that does not run yet.
-func newRig(t testing.TB) *rig {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), "ipfs")
-	node := ipfstest.Open(t, dir, func(conf *kuboconfig.Config) error {
-		conf.Datastore.HashOnRead = true // because the tests damage blocks
-		return nil
-	})
-	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
-	testkit.Must(t, err)
-	r := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t,
+// newRig makes a reconciler on a node in memory. It does not run yet. Call newRig in a bubble of
+// synctest.
+func newRig(t testing.TB) *rig { return newRigOn(t, newMemoryNode(), synctest.Wait) }
+
+func newRigOn(t testing.TB, node testNode, settle func()) *rig {
+	r := &rig{feed: newFeed(t), node: node, t: t, settle: settle,
 		confirm: func(clusterapi.Pin) bool { return true }}
 	r.Reconciler = New(Options{
-		ID: self, Name: "one", Node: node, Pins: r.pins, Feed: r.feed, Workers: 2,
+		ID: self, Name: "one", Node: node, Pins: node, Feed: r.feed, Workers: 2,
 		Logger:    slog.New(slog.DiscardHandler),
 		Confirmed: func(_ context.Context, pin clusterapi.Pin, _ uint64) bool { return r.confirm(pin) },
 	})
 	return r
 }
 
-// startRig makes a reconciler that runs until the test ends.
+// runVirtual runs a subtest on the virtual clock.
+func runVirtual(t *testing.T, name string, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+}
+
+// startRig makes a reconciler that has done its first scan, and runs until the test ends.
 func startRig(t testing.TB) *rig {
 	t.Helper()
 	g := newRig(t)
 	close(g.feed.ready)
 	g.serve()
+	g.settle()
 	return g
 }
 
@@ -274,7 +268,16 @@ func (r *rig) serve() {
 // eventually polls until ok holds.
 func (r *rig) eventually(what string, ok func() bool) {
 	r.t.Helper()
-	testkit.Eventually(r.t, testTimeout, what, ok)
+	r.within(testTimeout, what, ok)
+}
+
+// within is eventually with another limit.
+func (r *rig) within(limit time.Duration, what string, ok func() bool) {
+	r.t.Helper()
+	testkit.Eventually(r.t, limit, what, func() bool {
+		r.settle()
+		return ok()
+	})
 }
 
 func (r *rig) local(pin clusterapi.Pin) clusterapi.IPFSPinStatus {
@@ -307,6 +310,8 @@ func (r *rig) pinLocally(pin clusterapi.Pin) {
 // tree is a root with two leaves.
 type tree struct{ root, left, right *merkledag.ProtoNode }
 
+func (tr tree) blocks() []ipld.Node { return []ipld.Node{tr.root, tr.left, tr.right} }
+
 func makeTree(t testing.TB, name string) tree {
 	t.Helper()
 	root, left, right := testkit.Tree(t, name)
@@ -327,11 +332,20 @@ func (tr tree) pinOn(id peer.ID) clusterapi.Pin {
 	return pin
 }
 
-func (r *rig) add(nodes ...ipld.Node) {
-	r.t.Helper()
-	if err := r.node.DAG.AddMany(r.t.Context(), nodes); err != nil {
-		r.t.Fatalf("store blocks: %v", err)
+func (r *rig) add(nodes ...ipld.Node) { r.node.store(nodes...) }
+
+// addMember connects the node of another member, which has some blocks. store gives it further
+// ones.
+func (r *rig) addMember(blocks []ipld.Node) (store func(...ipld.Node)) {
+	return r.node.connect(asMember, blocks)
+}
+
+func (r *rig) hasBlock(block ipld.Node) bool {
+	here, err := r.node.HasBlock(r.t.Context(), block.Cid())
+	if err != nil {
+		r.t.Errorf("look for the block %s: %v", block.Cid(), err)
 	}
+	return here
 }
 
 // supply stores blocks that a fetch is waiting for. The exchange misses blocks that arrive before
@@ -344,31 +358,12 @@ func (r *rig) supply(nodes ...ipld.Node) {
 	r.add(nodes...)
 }
 
-func (r *rig) isSearched(c cid.Cid) bool { return slices.Contains(r.node.Bitswap.GetWantlist(), c) }
+func (r *rig) isSearched(c cid.Cid) bool { return r.node.isSearched(c) }
 
 // addTree stores a tree on the node.
 func (r *rig) addTree(name string) tree {
 	r.t.Helper()
 	tr := makeTree(r.t, name)
-	r.add(tr.root, tr.left, tr.right)
+	r.add(tr.blocks()...)
 	return tr
-}
-
-// damage replaces the content of a block. mend restores it.
-func (r *rig) damage(n ipld.Node) (mend func()) {
-	r.t.Helper()
-	write := func(data []byte) {
-		block, err := blocks.NewBlockWithCid(data, n.Cid())
-		if err == nil {
-			err = r.node.Blockstore.DeleteBlock(r.t.Context(), n.Cid())
-		}
-		if err == nil {
-			err = r.node.Blockstore.Put(r.t.Context(), block)
-		}
-		if err != nil {
-			r.t.Fatalf("write block: %v", err)
-		}
-	}
-	write([]byte("damaged"))
-	return func() { write(n.RawData()) }
 }

@@ -29,9 +29,6 @@ const (
 
 // prober has the inputs of Reconciler.serveProbes.
 type prober struct {
-	batch    int           // probeBatch, except in tests
-	minRound time.Duration // minProbeRound, except in tests
-
 	missed  chan struct{} // has a token after a pin has become unavailable
 	awaited chan cid.Cid  // unavailable pins that requests wait for
 
@@ -40,8 +37,8 @@ type prober struct {
 }
 
 func newProber() *prober {
-	return &prober{batch: probeBatch, minRound: minProbeRound, missed: make(chan struct{}, 1),
-		awaited: make(chan cid.Cid, maxAwaited), leastAsked: math.MaxInt}
+	return &prober{missed: make(chan struct{}, 1), awaited: make(chan cid.Cid, maxAwaited),
+		leastAsked: math.MaxInt}
 }
 
 // noteMiss notes that a number of members lacked a block.
@@ -95,7 +92,7 @@ func (r *Reconciler) serveProbes(ctx context.Context) {
 func (r *Reconciler) probeRound(ctx context.Context, round []cid.Cid) {
 	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
-	for began := time.Now(); len(round) > 0 || time.Since(began) < r.prober.minRound; {
+	for began := time.Now(); len(round) > 0 || time.Since(began) < minProbeRound; {
 		var batch []cid.Cid
 		select {
 		case c := <-r.prober.awaited:
@@ -106,7 +103,7 @@ func (r *Reconciler) probeRound(ctx context.Context, round []cid.Cid) {
 		case <-tick.C:
 			r.retryWithMoreMembers()
 			r.retryWithAllMembers(ctx)
-			count := min(r.prober.batch, len(round))
+			count := min(probeBatch, len(round))
 			batch, round = round[:count], round[count:]
 		case <-ctx.Done():
 			return
@@ -129,7 +126,7 @@ func (r *Reconciler) probe(ctx context.Context, pins []cid.Cid) {
 	}
 	r.pins.FetchRoots(ctx, missing)
 	for i, c := range waiting {
-		if here, _ := r.node.Blockstore.Has(ctx, missing[i]); here { // a later round asks again
+		if here, _ := r.node.HasBlock(ctx, missing[i]); here { // a later round asks again
 			r.enqueue(c, retried)
 		}
 	}

@@ -7,14 +7,13 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // Self describes this peer in every status.
 func (r *Reconciler) Self() clusterapi.PinInfoShort {
-	return clusterapi.PinInfoShort{PeerName: r.name, IPFS: r.node.Identity,
-		IPFSAddresses: ipfs.Addrs(r.node)}
+	return clusterapi.PinInfoShort{PeerName: r.name, IPFS: r.node.ID(),
+		IPFSAddresses: r.node.Addrs()}
 }
 
 // fetched returns the progress of a fetch.

@@ -15,7 +15,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
-	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
@@ -50,8 +49,8 @@ type Options struct {
 	ID   peer.ID // this peer's ID
 	Name string  // this peer's name, for its status
 	Edge bool    // this peer holds no pins, so all its copies are surplus
-	Node *core.IpfsNode
-	Pins *ipfs.LocalPins // the local pins of Node
+	Node Node
+	Pins LocalPins // the local pins of Node
 	Feed Feed
 	// Workers is the number of concurrent fetches from members, and of those from outside nodes. It
 	// excludes fetches that wait for a block.
@@ -76,8 +75,8 @@ type Reconciler struct {
 	id     peer.ID
 	name   string
 	edge   bool
-	node   *core.IpfsNode
-	pins   *ipfs.LocalPins
+	node   Node
+	pins   LocalPins
 	feed   Feed
 	queue  *queue
 	slots  chan struct{} // one per running attempt with the members

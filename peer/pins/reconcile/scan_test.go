@@ -4,17 +4,13 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
-	"github.com/ipfs/kubo/core"
-	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
-	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // smallPins returns pins of one block each, and their blocks.
@@ -28,62 +24,49 @@ func smallPins(n int) (pins []clusterapi.Pin, blocks []ipld.Node) {
 	return pins, blocks
 }
 
-// addMember connects the node of another member, which has some blocks.
-func (r *rig) addMember(blocks []ipld.Node) *core.IpfsNode {
-	member := ipfstest.New(r.t)
-	for node, to := range map[*core.IpfsNode]*core.IpfsNode{r.node: member, member: r.node} {
-		members, err := ipfs.Members(node)
-		testkit.Must(r.t, err)
-		members.Admit(to.Identity, "")
-	}
-	err := member.DAG.AddMany(r.t.Context(), blocks)
-	if err == nil {
-		err = r.node.PeerHost.Connect(r.t.Context(),
-			peer.AddrInfo{ID: member.Identity, Addrs: member.PeerHost.Addrs()})
-	}
-	testkit.Must(r.t, err)
-	return member
-}
-
 // A pin whose root is fetched alone is read twice. A root that no member has must delay no others.
 func TestANewPeerFetchesRootsTogether(t *testing.T) {
-	g := newRig(t)
-	pins, blocks := smallPins(2 * manyMissing)
-	g.addMember(blocks[1:])
-	var reads atomic.Int64
-	g.feed.afterGet = func() { reads.Add(1) }
-	g.feed.replace(pins...)
-	close(g.feed.ready)
-	g.serve()
-	for _, pin := range pins[1:] {
-		g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
-	}
-	if got, most := int(reads.Load()), len(pins)*3/2; got > most {
-		t.Errorf("%d pins were read %d times, want at most %d", len(pins), got, most)
-	}
-	g.supply(blocks[0])
-	g.awaitLocal(pins[0], clusterapi.IPFSPinStatusRecursive)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		pins, blocks := smallPins(2 * manyMissing)
+		g.addMember(blocks[1:])
+		var reads atomic.Int64
+		g.feed.afterGet = func() { reads.Add(1) }
+		g.feed.replace(pins...)
+		close(g.feed.ready)
+		g.serve()
+		for _, pin := range pins[1:] {
+			g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+		}
+		if got, most := int(reads.Load()), len(pins)*3/2; got > most {
+			t.Errorf("%d pins were read %d times, want at most %d", len(pins), got, most)
+		}
+		g.supply(blocks[0])
+		g.awaitLocal(pins[0], clusterapi.IPFSPinStatusRecursive)
+	})
 }
 
 // A peer that starts with an installed snapshot compares its pins once.
 func TestSnapshotBeforeTheStartNeedsOneScan(t *testing.T) {
-	g := newRig(t)
-	pins, blocks := smallPins(2)
-	g.add(blocks...)
-	g.startWithPins(pins[:1])
-	g.feed.set(pins[1])
-	for _, pin := range pins {
-		g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
-	}
-	if further := g.scansRequested.Load(); further != 0 {
-		t.Errorf("%d further scans were requested", further)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		pins, blocks := smallPins(2)
+		g.add(blocks...)
+		g.startWithPins(pins[:1])
+		g.feed.set(pins[1])
+		for _, pin := range pins {
+			g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+		}
+		if further := g.scansRequested.Load(); further != 0 {
+			t.Errorf("%d further scans were requested", further)
+		}
+	})
 }
 
 // The members query a new peer again and again, while nearly all its pins are missing.
 func TestCostOfAQueryOfMissingPins(t *testing.T) {
 	const budget = 68 // allocations for each pin; listing the addresses of the node takes 26 more
-	g := newRig(t)
+	g, _ := newRealRig(t)
 	pins, _ := smallPins(200)
 	g.feed.replace(pins...)
 	close(g.feed.ready)

@@ -112,7 +112,7 @@ func (r *Reconciler) hasCopy(ctx context.Context, c cid.Cid) (bool, error) {
 	if pinned, err := r.isPinned(ctx, c); pinned || err != nil {
 		return pinned, err
 	}
-	stored, err := r.node.Blockstore.Has(blocks.CacheOnly(ctx), c) // a cached block stays cached
+	stored, err := r.node.HasBlock(blocks.CacheOnly(ctx), c) // a cached block stays cached
 	if err != nil {
 		return false, fmt.Errorf("look for the block %s: %w", c, err)
 	}

@@ -4,30 +4,27 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // survives collects garbage as a peer does, and reports whether a leaf of the tree is left.
 func (r *rig) survives(tr tree) bool {
 	r.t.Helper()
-	ctx := r.t.Context()
-	testkit.Must(r.t, r.DropUnwanted(ctx))
-	ipfstest.Collect(r.t, r.node, r.pins)
-	has, err := r.node.Blockstore.Has(ctx, tr.left.Cid())
-	testkit.Must(r.t, err)
-	return has
+	testkit.Must(r.t, r.DropUnwanted(r.t.Context()))
+	r.node.collect()
+	return r.hasBlock(tr.left)
 }
 
 // A collection keeps the blocks of a pin that this peer has not checked or completed yet, and no
 // longer. Its fetch may still run when the pin is removed.
 func TestBlocksOfAnAwaitedPinStay(t *testing.T) {
-	g := newRig(t)
-	g.pins.ProtectAlso(g.EachPendingPin)
+	g, node := newRealRig(t)
+	node.ProtectAlso(g.EachPendingPin)
 	close(g.feed.ready)
 	tr := makeTree(t, "restored")
 	g.add(tr.root, tr.left)
@@ -73,7 +70,7 @@ func TestCopyStaysUntilConfirmed(t *testing.T) {
 			g.serve()
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			var confirmed atomic.Bool
 			g.confirm = func(clusterapi.Pin) bool { return confirmed.Load() }
@@ -105,7 +102,7 @@ func TestSurplusCopyGoesWithItsPin(t *testing.T) {
 		"by a change":   (*feed).remove,
 		"by a snapshot": func(f *feed, _ clusterapi.Pin) { f.replace() },
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			g.confirm = func(clusterapi.Pin) bool { return false }
 			close(g.feed.ready)
@@ -125,46 +122,52 @@ func TestSurplusCopyGoesWithItsPin(t *testing.T) {
 // While the reply travels, the pin returns to this peer and leaves again. The other holder may have
 // dropped its copy in between.
 func TestOutdatedConfirmationIsIgnored(t *testing.T) {
-	g := newRig(t)
-	close(g.feed.ready)
-	tr := g.addTree("back and forth")
-	g.pinLocally(tr.pinOn(self))
-	g.feed.set(tr.pinOn(other))
-	g.confirm = func(clusterapi.Pin) bool {
-		g.feed.set(tr.pinOn(self))
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		close(g.feed.ready)
+		tr := g.addTree("back and forth")
+		g.pinLocally(tr.pinOn(self))
 		g.feed.set(tr.pinOn(other))
-		return true
-	}
-	if !g.survives(tr) {
-		t.Error("the copy was collected")
-	}
+		g.confirm = func(clusterapi.Pin) bool {
+			g.feed.set(tr.pinOn(self))
+			g.feed.set(tr.pinOn(other))
+			return true
+		}
+		if !g.survives(tr) {
+			t.Error("the copy was collected")
+		}
+	})
 }
 
 func TestFailedReadIsNoRemoval(t *testing.T) {
-	g := newRig(t)
-	close(g.feed.ready)
-	g.feed.broken = errors.New("input/output error")
-	pin := g.addTree("unreadable").pinOn(self)
-	reply, err := g.Await(t.Context(), AwaitRequest{Cid: pin.Cid, Timeout: testTimeout})
-	if !errors.Is(err, g.feed.broken) || reply != (AwaitReply{}) {
-		t.Errorf("got %+v, %v, want only the error", reply, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		close(g.feed.ready)
+		g.feed.broken = errors.New("input/output error")
+		pin := g.addTree("unreadable").pinOn(self)
+		reply, err := g.Await(t.Context(), AwaitRequest{Cid: pin.Cid, Timeout: testTimeout})
+		if !errors.Is(err, g.feed.broken) || reply != (AwaitReply{}) {
+			t.Errorf("got %+v, %v, want only the error", reply, err)
+		}
+	})
 }
 
 // A commit asks the holders of its pin while it has the lock of the CID.
 func TestReplyDoesNotWaitForACommit(t *testing.T) {
-	g := newRig(t)
-	close(g.feed.ready)
-	pin := g.addTree("locked").pinOn(self)
-	g.pinLocally(pin)
-	g.feed.set(pin)
-	defer g.pins.Lock(pin.Cid.Cid)()
-	select {
-	case reply := <-g.startAwait(pin, g.feed.index()):
-		if !reply.Held {
-			t.Errorf("got %+v", reply)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		close(g.feed.ready)
+		pin := g.addTree("locked").pinOn(self)
+		g.pinLocally(pin)
+		g.feed.set(pin)
+		defer g.pins.Lock(pin.Cid.Cid)()
+		select {
+		case reply := <-g.startAwait(pin, g.feed.index()):
+			if !reply.Held {
+				t.Errorf("got %+v", reply)
+			}
+		case <-time.After(testTimeout):
+			t.Error("no answer")
 		}
-	case <-time.After(testTimeout):
-		t.Error("no answer")
-	}
+	})
 }

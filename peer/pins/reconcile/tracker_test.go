@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -45,45 +46,48 @@ func allKinds(r *rig) map[clusterapi.TrackerStatus]clusterapi.Pin {
 }
 
 func TestStatus(t *testing.T) {
-	g := newRig(t)
-	for want, pin := range allKinds(g) {
-		info := g.status(pin)
-		if info.Status != want || info.Cid != pin.Cid {
-			t.Errorf("%s: status of %s is %v, want %v", pin.Name, info.Cid, info.Status, want)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		for want, pin := range allKinds(g) {
+			info := g.status(pin)
+			if info.Status != want || info.Cid != pin.Cid {
+				t.Errorf("%s: status of %s is %v, want %v", pin.Name, info.Cid, info.Status, want)
+			}
+			if info.Peer != self || info.PeerName != "one" || info.IPFS != g.node.ID() ||
+				info.TS.IsZero() {
+				t.Errorf("%s: described as of %s %q, node %s, at %s", pin.Name, info.Peer, info.PeerName,
+					info.IPFS, info.TS)
+			}
+			if named := want != clusterapi.TrackerStatusUnpinned; named && info.Name != pin.Name {
+				t.Errorf("%s: name is %q", pin.Name, info.Name)
+			}
+			hasError := want == clusterapi.TrackerStatusUnexpectedlyUnpinned
+			if hasError != (info.Error != "") {
+				t.Errorf("%s: error is %q", pin.Name, info.Error)
+			}
 		}
-		if info.Peer != self || info.PeerName != "one" || info.IPFS != g.node.Identity ||
-			info.TS.IsZero() {
-			t.Errorf("%s: described as of %s %q, node %s, at %s", pin.Name, info.Peer, info.PeerName,
-				info.IPFS, info.TS)
+		if n := g.Queued(); n != 1 {
+			t.Errorf("queue size is %d", n)
 		}
-		if named := want != clusterapi.TrackerStatusUnpinned; named && info.Name != pin.Name {
-			t.Errorf("%s: name is %q", pin.Name, info.Name)
-		}
-		if hasError := want == clusterapi.TrackerStatusUnexpectedlyUnpinned; hasError != (info.Error != "") {
-			t.Errorf("%s: error is %q", pin.Name, info.Error)
-		}
-	}
-	if n := g.Queued(); n != 1 {
-		t.Errorf("queue size is %d", n)
-	}
+	})
 }
 
 func TestUntrackedIsUnpinnedWhileQueued(t *testing.T) {
-	g := newRig(t)
-	close(g.feed.ready)
-	pin := g.addTree("gone").pin(0)
-	g.Hint(pin.Cid.Cid)
-	if got := g.status(pin).Status; got != clusterapi.TrackerStatusUnpinned {
-		t.Errorf("status is %v", got)
-	}
-	if n := g.Queued(); n != 1 {
-		t.Errorf("queue size is %d", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		close(g.feed.ready)
+		pin := g.addTree("gone").pin(0)
+		g.Hint(pin.Cid.Cid)
+		if got := g.status(pin).Status; got != clusterapi.TrackerStatusUnpinned {
+			t.Errorf("status is %v", got)
+		}
+		if n := g.Queued(); n != 1 {
+			t.Errorf("queue size is %d", n)
+		}
+	})
 }
 
 func TestStatusAllFilters(t *testing.T) {
-	g := newRig(t)
-	allKinds(g)
 	everything := []clusterapi.TrackerStatus{
 		clusterapi.TrackerStatusPinned, clusterapi.TrackerStatusRemote,
 		clusterapi.TrackerStatusUnexpectedlyUnpinned,
@@ -100,7 +104,9 @@ func TestStatusAllFilters(t *testing.T) {
 		{"queued of both kinds", clusterapi.TrackerStatusQueued, everything[3:4]},
 		{"none has it", clusterapi.TrackerStatusUnpinning, nil},
 	} {
-		t.Run(r.name, func(t *testing.T) {
+		runVirtual(t, r.name, func(t *testing.T) {
+			g := newRig(t)
+			allKinds(g)
 			infos, err := collect(func(out func(clusterapi.PinInfo) error) error {
 				return g.StatusAllLocal(t.Context(), r.filter, out)
 			})
@@ -117,21 +123,23 @@ func TestStatusAllFilters(t *testing.T) {
 }
 
 func TestStatusAllEndsWithItsContext(t *testing.T) {
-	g := newRig(t)
-	allKinds(g)
-	for name, stream := range map[string]func(context.Context, func(clusterapi.PinInfo) error) error{
-		"status": func(ctx context.Context, out func(clusterapi.PinInfo) error) error {
-			return g.StatusAllLocal(ctx, clusterapi.TrackerStatusUndefined, out)
-		},
-		"recover": g.RecoverAllLocal,
-	} {
-		ctx, cancel := context.WithCancel(t.Context())
-		out, done := make(chan clusterapi.PinInfo), make(chan error, 1)
-		send := func(info clusterapi.PinInfo) error { return syncs.Send(ctx, out, info) }
-		go func() { done <- stream(ctx, send) }()
-		cancel() // without a reader
-		if err := <-done; !errors.Is(err, context.Canceled) {
-			t.Errorf("%s: error is %v", name, err)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		allKinds(g)
+		for name, stream := range map[string]func(context.Context, func(clusterapi.PinInfo) error) error{
+			"status": func(ctx context.Context, out func(clusterapi.PinInfo) error) error {
+				return g.StatusAllLocal(ctx, clusterapi.TrackerStatusUndefined, out)
+			},
+			"recover": g.RecoverAllLocal,
+		} {
+			ctx, cancel := context.WithCancel(t.Context())
+			out, done := make(chan clusterapi.PinInfo), make(chan error, 1)
+			send := func(info clusterapi.PinInfo) error { return syncs.Send(ctx, out, info) }
+			go func() { done <- stream(ctx, send) }()
+			cancel() // without a reader
+			if err := <-done; !errors.Is(err, context.Canceled) {
+				t.Errorf("%s: error is %v", name, err)
+			}
 		}
-	}
+	})
 }

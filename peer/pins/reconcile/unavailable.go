@@ -76,7 +76,7 @@ func (r *Reconciler) setOnNoMember(c, block cid.Cid) {
 // has arrived here, another holder may have got the whole pin.
 func (r *Reconciler) checkOnNoMember(ctx context.Context, c cid.Cid) {
 	if op, _ := r.operation(c); op.onNoMember.Defined() {
-		if here, err := r.node.Blockstore.Has(ctx, op.onNoMember); here || err != nil {
+		if here, err := r.node.HasBlock(ctx, op.onNoMember); here || err != nil {
 			r.setOnNoMember(c, cid.Undef)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
-	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 func twoMembers(context.Context) ([]peer.ID, error) { return []peer.ID{self, other}, nil }
@@ -23,7 +23,7 @@ func (r *rig) startWithPins(pins []clusterapi.Pin) {
 	r.feed.replace(pins...)
 	close(r.feed.ready)
 	r.serve()
-	testkit.Eventually(r.t, bulkTimeout, "the members were asked for all pins", func() bool {
+	r.within(bulkTimeout, "the members were asked for all pins", func() bool {
 		return r.Checked() == nil && r.queue.len() == 0 && !r.feed.UnhandledChanges().All
 	})
 }
@@ -35,8 +35,9 @@ func (r *rig) stopSearches() {
 	}
 }
 
-// stopRounds keeps the rounds of probes from finding blocks. Call it before the reconciler runs.
-func (r *rig) stopRounds() { r.prober.batch = 0 }
+// awaitPauseOfProbes lets the virtual clock run until a round has probed up to 100 waiting pins.
+// The next round begins more than testTimeout later. The first round may lack most of the pins.
+func awaitPauseOfProbes() { time.Sleep(minProbeRound + 5*time.Second) }
 
 func occupy(lane *searchLane) {
 	for range cap(lane.running) {
@@ -58,52 +59,55 @@ func wideTree(t *testing.T, name string) (clusterapi.Pin, []ipld.Node) {
 
 // Thousands of unavailable pins, found by a scan or new, keep no other pin waiting.
 func TestUnavailablePinsDelayNoOthers(t *testing.T) {
-	g, outside := newRig(t), ipfstest.New(t)
-	member := g.addMember(nil)
-	g.members = twoMembers
-	dead, _ := smallPins(3000)
-	g.startWithPins(dead[:1500])
-	g.eventually("the filling ends", func() bool { return !g.Backfilling() })
-	g.feed.set(dead[1500:]...)
-	testkit.Must(t, g.node.PeerHost.Connect(t.Context(),
-		peer.AddrInfo{ID: outside.Identity, Addrs: outside.PeerHost.Addrs()}))
-	for name, store := range map[string]ipld.DAGService{"here": g.node.DAG, "member": member.DAG,
-		"outside": outside.DAG} {
-		pin, blocks := wideTree(t, name)
-		testkit.Must(t, store.AddMany(t.Context(), blocks))
-		g.feed.set(pin)
-		testkit.Eventually(t, bulkTimeout, "the pin is held: "+name, func() bool {
-			return g.local(pin) == clusterapi.IPFSPinStatusRecursive
-		})
-	}
-	if waiting := g.lanes[changed].len(); waiting < 500 {
-		t.Errorf("the pins are held only when %d of the new unavailable ones are left", waiting)
-	}
-	if fetching := g.Unfinished().Pinning; fetching > newSearches+scannedSearches+retrySearches {
-		t.Errorf("%d pins are searched at a time", fetching)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		onMember, onOutsider := g.addMember(nil), g.node.connect(asOutsider, nil)
+		g.members = twoMembers
+		dead, _ := smallPins(3000)
+		g.startWithPins(dead[:1500])
+		g.eventually("the filling ends", func() bool { return !g.Backfilling() })
+		g.feed.set(dead[1500:]...)
+		for name, store := range map[string]func(...ipld.Node){"here": g.add, "member": onMember,
+			"outside": onOutsider} {
+			time.Sleep(time.Millisecond) // so that the next pin is the newest
+			pin, blocks := wideTree(t, name)
+			store(blocks...)
+			g.feed.set(pin)
+			g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+		}
+		if waiting := g.lanes[changed].len(); waiting < 500 {
+			t.Errorf("the pins are held only when %d of the new unavailable ones are left", waiting)
+		}
+		if fetching := g.Unfinished().Pinning; fetching > newSearches+scannedSearches+retrySearches {
+			t.Errorf("%d pins are searched at a time", fetching)
+		}
+	})
 }
 
 // Attempts run side by side, and a waiting request moves its pin ahead. The newest pin is the one
 // that was last requested, even if its attempt ends first.
 func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
-	g := newRig(t)
-	pins, _ := smallPins(10)
-	g.feed.set(pins...)
-	close(g.feed.ready)
-	for _, pin := range pins {
-		g.queue.add(pin.Cid.Cid, changed)
-	}
-	newest := pins[len(pins)/2].Cid.Cid
-	g.queue.add(newest, changed)
-	g.queue.promote(newest)
-	for next, ok := g.queue.pop(); ok; next, ok = g.queue.pop() {
-		testkit.Must(t, g.postpone(t.Context(), next, &ipfs.MissingError{Cid: next.cid}))
-	}
-	lane := g.lanes[changed]
-	if top := lane.accounts[""].pins[0]; top.created.After(lane.waiting[newest].created) {
-		t.Errorf("%s counts as newer than %s", top.cid, newest)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		pins, _ := smallPins(10)
+		g.feed.set(pins...)
+		close(g.feed.ready)
+		for _, pin := range pins {
+			g.queue.add(pin.Cid.Cid, changed)
+			time.Sleep(time.Millisecond)
+		}
+		newest := pins[len(pins)/2].Cid.Cid
+		g.queue.add(newest, changed)
+		g.queue.promote(newest)
+		for next, ok := g.queue.pop(); ok; next, ok = g.queue.pop() {
+			testkit.Must(t, g.postpone(t.Context(), next, &ipfs.MissingError{Cid: next.cid}))
+			time.Sleep(time.Millisecond)
+		}
+		lane := g.lanes[changed]
+		if top := lane.accounts[""].pins[0]; top.cid != newest {
+			t.Errorf("%s counts as newer than %s", top.cid, newest)
+		}
+	})
 }
 
 // A pin that waits for its search gets the blocks that a member has, or gets later.
@@ -112,6 +116,7 @@ func TestWaitingPinsComeFromMembers(t *testing.T) {
 		"a member returns": func(r *rig, _ clusterapi.Pin, blocks []ipld.Node) { r.addMember(blocks) },
 		"they are stored here": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) {
 			g.add(blocks...)
+			time.Sleep(minProbeRound) // the next round finds them
 		},
 		"a request waits": func(g *rig, pin clusterapi.Pin, blocks []ipld.Node) {
 			g.add(blocks...)
@@ -120,20 +125,15 @@ func TestWaitingPinsComeFromMembers(t *testing.T) {
 			}
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			g.stopSearches()
 			pin, blocks := wideTree(t, name)
 			pins, _ := smallPins(10)
 			pins = append(pins, pin)
-			if name == "they are stored here" {
-				g.prober.minRound = 0 // the first round may come before the blocks
-			} else {
-				g.stopRounds()
-			}
 			g.startWithPins(pins)
 			g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
+			awaitPauseOfProbes()
 			supply(g, pin, blocks)
 			g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
 			g.eventually("it leaves its lane", func() bool { return !g.lanes[scanned].has(pin.Cid.Cid) })
@@ -143,79 +143,85 @@ func TestWaitingPinsComeFromMembers(t *testing.T) {
 
 // The remains of a pin may be nowhere else, so a new peer copies them before its filling ends.
 func TestPinWithHolesIsCopiedBeforeItsSearch(t *testing.T) {
-	g := newRig(t)
-	g.stopSearches()
-	g.members = twoMembers
-	pin, blocks := wideTree(t, "holes")
-	remains := slices.Concat(blocks[:1], blocks[2:100], blocks[150:])
-	g.addMember(remains)
-	g.startWithPins([]clusterapi.Pin{pin})
-	g.eventually("the filling ends", func() bool { return !g.Backfilling() })
-	for _, block := range remains {
-		if here, err := g.node.Blockstore.Has(t.Context(), block.Cid()); !here {
-			t.Fatalf("block %s is not copied: %v", block.Cid(), err)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		g.stopSearches()
+		g.members = twoMembers
+		pin, blocks := wideTree(t, "holes")
+		remains := slices.Concat(blocks[:1], blocks[2:100], blocks[150:])
+		g.addMember(remains)
+		g.startWithPins([]clusterapi.Pin{pin})
+		g.eventually("the filling ends", func() bool { return !g.Backfilling() })
+		for _, block := range remains {
+			if !g.hasBlock(block) {
+				t.Fatalf("block %s is not copied", block.Cid())
+			}
 		}
-	}
-	if reply := g.await(pin, 0, time.Millisecond); !reply.Missing {
-		t.Errorf("the reply is %+v", reply)
-	}
+		if reply := g.await(pin, 0, time.Millisecond); !reply.Missing {
+			t.Errorf("the reply is %+v", reply)
+		}
+	})
 }
 
 // After a restart, old unavailable pins are failing again at once. A retry by command goes first.
 func TestOldUnavailablePinsKeepFailing(t *testing.T) {
-	g := newRig(t)
-	pins, _ := smallPins(2 * minSummarized)
-	young := pins[len(pins)-100:]
-	for i := range len(pins) - len(young) {
-		pins[i].Timestamp = time.Now().Add(-2 * oldPinAge)
-	}
-	g.startWithPins(pins)
-	g.eventually("the old pins fail", func() bool {
-		return g.Unfinished().Failed >= len(pins)-len(young)-2*scannedSearches
-	})
-	last := slices.IndexFunc(pins, func(pin clusterapi.Pin) bool {
-		op, _ := g.operation(pin.Cid.Cid)
-		return op.err == errOnNoMember && op.waitsForSearch()
-	})
-	_, err := g.Recover(t.Context(), pins[last].Cid)
-	testkit.Must(t, err)
-	g.eventually("it is searched", func() bool { return g.isSearched(pins[last].Cid.Cid) })
-	for _, pin := range young {
-		if op, _ := g.operation(pin.Cid.Cid); op.err == errOnNoMember {
-			t.Fatalf("%s has failed before its first search", pin.Cid)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		pins, _ := smallPins(2 * minSummarized)
+		young := pins[len(pins)-100:]
+		for i := range len(pins) - len(young) {
+			pins[i].Timestamp = time.Now().Add(-2 * oldPinAge)
 		}
-	}
+		g.startWithPins(pins)
+		g.eventually("the old pins fail", func() bool {
+			return g.Unfinished().Failed >= len(pins)-len(young)-2*scannedSearches
+		})
+		last := slices.IndexFunc(pins, func(pin clusterapi.Pin) bool {
+			op, _ := g.operation(pin.Cid.Cid)
+			return op.err == errOnNoMember && op.waitsForSearch()
+		})
+		_, err := g.Recover(t.Context(), pins[last].Cid)
+		testkit.Must(t, err)
+		g.eventually("it is searched", func() bool { return g.isSearched(pins[last].Cid.Cid) })
+		for _, pin := range young {
+			if op, _ := g.operation(pin.Cid.Cid); op.err == errOnNoMember {
+				t.Fatalf("%s has failed before its first search", pin.Cid)
+			}
+		}
+	})
 }
 
 // A backlog reads no unavailable pin, unless it is asked to list it.
 func TestBacklogSumsUpUnavailablePins(t *testing.T) {
-	g := newRig(t)
-	g.stopSearches()
-	pins, _ := smallPins(2 * minSummarized)
-	g.startWithPins(pins)
-	g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
-	for _, row := range []struct {
-		listed      Partitions
-		changed     []clusterapi.Cid
-		least, most int
-	}{{0, nil, 0, 0}, {0, []clusterapi.Cid{pins[0].Cid}, 1, 1}, {1, nil, 1, len(pins) / 16},
-		{AllPartitions, nil, len(pins), len(pins)}} {
-		g.feed.mu.Lock()
-		g.feed.taken.CIDs = row.changed
-		g.feed.mu.Unlock()
-		b, err := g.Backlog(t.Context(), BacklogQuery{Listed: row.listed})
-		testkit.Must(t, err)
-		listed, summed := 0, 0
-		for _, cids := range b.Pins {
-			listed += len(cids)
-		}
-		for _, group := range b.Unavailable {
-			for _, count := range group.ByStatus {
-				summed += count
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		g.stopSearches()
+		pins, _ := smallPins(2 * minSummarized)
+		g.startWithPins(pins)
+		g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
+		for _, row := range []struct {
+			listed      Partitions
+			changed     []clusterapi.Cid
+			least, most int
+		}{{0, nil, 0, 0}, {0, []clusterapi.Cid{pins[0].Cid}, 1, 1}, {1, nil, 1, len(pins) / 16},
+			{AllPartitions, nil, len(pins), len(pins)}} {
+			g.feed.mu.Lock()
+			g.feed.taken.CIDs = row.changed
+			g.feed.mu.Unlock()
+			b, err := g.Backlog(t.Context(), BacklogQuery{Listed: row.listed})
+			testkit.Must(t, err)
+			listed, summed := 0, 0
+			for _, cids := range b.Pins {
+				listed += len(cids)
+			}
+			for _, group := range b.Unavailable {
+				for _, count := range group.ByStatus {
+					summed += count
+				}
+			}
+			if !b.Known || listed+summed != len(pins) || listed < row.least || listed > row.most {
+				t.Errorf("%+v: %d pins are listed, and %d summed up", row, listed, summed)
 			}
 		}
-		if !b.Known || listed+summed != len(pins) || listed < row.least || listed > row.most {
-			t.Errorf("%+v: %d pins are listed, and %d summed up", row, listed, summed)
-		}
-	}
+	})
 }

@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"slices"
 	"testing"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -11,20 +10,30 @@ import (
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
+// startChecked runs a reconciler on a real node whose blocks are checked, so that it uses bases.
+func startChecked(t *testing.T) (*rig, realNode) {
+	t.Helper()
+	g, node := newRealRig(t)
+	ipfstest.Check(t, node.kubo, node.LocalPins)
+	close(g.feed.ready)
+	g.serve()
+	return g, node
+}
+
 // twoVersions pins a tree, and stores the root of a version that shares its left leaf. That leaf is
 // removed, so a fetch that visits it waits. The right leaf of the version has not arrived yet.
-func (r *rig) twoVersions() (first, second tree) {
-	r.t.Helper()
-	ipfstest.Check(r.t, r.node, r.pins)
+func twoVersions(t *testing.T) (r *rig, first, second tree) {
+	t.Helper()
+	r, node := startChecked(t)
 	first = r.addTree("first")
 	r.feed.set(first.pin(clusterapi.PinModeRecursive))
 	r.awaitLocal(first.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
-	testkit.Must(r.t, r.node.Blockstore.DeleteBlock(r.t.Context(), first.left.Cid()))
+	node.remove(first.left)
 	second.left = first.left
 	second.root, second.right = testkit.NextVersion(r.t, first.root)
 	r.add(second.root)
 	r.feed.change(func() { r.feed.earlier[second.root.Cid()] = first.root.Cid() })
-	return first, second
+	return r, first, second
 }
 
 func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
@@ -46,8 +55,7 @@ func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := startRig(t)
-			first, second := g.twoVersions()
+			g, first, second := twoVersions(t)
 			commit(g, first.pin(clusterapi.PinModeRecursive), second.pin(clusterapi.PinModeRecursive))
 			g.supply(second.right)
 			g.awaitLocal(second.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
@@ -58,12 +66,9 @@ func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 }
 
 func TestHolderFetchesAllIfTheEarlierVersionGoes(t *testing.T) {
-	g := startRig(t)
-	first, second := g.twoVersions()
+	g, first, second := twoVersions(t)
 	g.feed.set(second.pin(clusterapi.PinModeRecursive))
-	g.eventually("the fetch has begun", func() bool {
-		return slices.Contains(g.node.Bitswap.GetWantlist(), second.right.Cid())
-	})
+	g.eventually("the fetch has begun", func() bool { return g.isSearched(second.right.Cid()) })
 	g.feed.remove(first.pin(clusterapi.PinModeRecursive))
 	if err := g.DropUnwanted(t.Context()); err != nil { // as before a collection
 		t.Fatal(err)
@@ -76,8 +81,8 @@ func TestHolderFetchesAllIfTheEarlierVersionGoes(t *testing.T) {
 // The log's first entry is removed, so a fetch that visits it waits.
 func TestHolderSkipsALinkedPinWhileItStays(t *testing.T) {
 	for _, stays := range []bool{true, false} {
-		g, log := startRig(t), testkit.Log(t, "log", 3)
-		ipfstest.Check(t, g.node, g.pins)
+		g, node := startChecked(t)
+		log := testkit.Log(t, "log", 3)
 		payload := merkledag.NewRawNode([]byte("payload"))
 		entry := testkit.LogEntry(t, "new", log[2].Cid(), payload.Cid())
 		everywhere := clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
@@ -86,7 +91,7 @@ func TestHolderSkipsALinkedPinWhileItStays(t *testing.T) {
 		g.add(append(log, entry)...)
 		g.feed.set(head)
 		g.awaitLocal(head, clusterapi.IPFSPinStatusRecursive)
-		testkit.Must(t, g.node.Blockstore.DeleteBlock(t.Context(), log[0].Cid()))
+		node.remove(log[0])
 		g.feed.set(next)
 		g.eventually("the fetch has begun", func() bool { return g.isSearched(payload.Cid()) })
 		if !stays {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -15,34 +16,35 @@ import (
 
 // While pins wait, a few searches outlast the short timeout. Their success extends further ones.
 func TestSlowSourceBesideWaitingPins(t *testing.T) {
-	t.Parallel()
-	g := newRig(t)
-	lane := g.lanes[scanned]
-	pins, blocks := smallPins(8 * scannedSearches)
-	g.startWithPins(pins)
-	g.eventually("the other first searches have given up", func() bool {
-		return g.Unfinished().Failed >= scannedSearches-freeExtensions
-	})
-	var slow []int
-	g.eventually("only the extended ones are older than the short timeout", func() bool {
-		slow = nil
-		for i, pin := range pins {
-			op, _ := g.operation(pin.Cid.Cid)
-			if op.shownStatus() == clusterapi.TrackerStatusPinning &&
-				time.Since(op.since) > searchTimeoutMin*3/2 {
-				slow = append(slow, i)
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		lane := g.lanes[scanned]
+		pins, blocks := smallPins(8 * scannedSearches)
+		g.startWithPins(pins)
+		g.eventually("the other first searches have given up", func() bool {
+			return g.Unfinished().Failed >= scannedSearches-freeExtensions
+		})
+		var slow []int
+		g.eventually("only the extended ones are older than the short timeout", func() bool {
+			slow = nil
+			for i, pin := range pins {
+				op, _ := g.operation(pin.Cid.Cid)
+				if op.shownStatus() == clusterapi.TrackerStatusPinning &&
+					time.Since(op.since) > searchTimeoutMin*3/2 {
+					slow = append(slow, i)
+				}
 			}
+			return len(slow) == freeExtensions
+		})
+		for _, i := range slow {
+			g.supply(blocks[i])
+			g.awaitLocal(pins[i], clusterapi.IPFSPinStatusRecursive)
 		}
-		return len(slow) == freeExtensions
-	})
-	for _, i := range slow {
-		g.supply(blocks[i])
-		g.awaitLocal(pins[i], clusterapi.IPFSPinStatusRecursive)
-	}
-	g.eventually("more searches are extended", func() bool {
-		lane.mu.Lock()
-		defer lane.mu.Unlock()
-		return lane.extended > freeExtensions
+		g.eventually("more searches are extended", func() bool {
+			lane.mu.Lock()
+			defer lane.mu.Unlock()
+			return lane.extended > freeExtensions
+		})
 	})
 }
 
@@ -55,8 +57,7 @@ func TestFillingWithAMissedMember(t *testing.T) {
 		"it leaves during searches": {searched: true},
 		"it returns":                {returns: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			var members atomic.Pointer[[]peer.ID]
 			members.Store(&[]peer.ID{self, other, missed})
@@ -91,48 +92,52 @@ func TestFillingWithAMissedMember(t *testing.T) {
 
 // The member that was asked leaves, so the numbers of asked and of other members are now equal.
 func TestFillingLastsWhileTheMissedMemberStays(t *testing.T) {
-	g := newRig(t)
-	g.members = twoMembers
-	g.check.add(testCid(1))
-	g.check.missedMember(testCid(1))
-	g.retryWithAllMembers(t.Context())
-	if !g.Backfilling() || g.queue.len() != 0 {
-		t.Errorf("the filling has ended, or %d pins are queued in vain", g.queue.len())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		g.members = twoMembers
+		g.check.add(testCid(1))
+		g.check.missedMember(testCid(1))
+		g.retryWithAllMembers(t.Context())
+		if !g.Backfilling() || g.queue.len() != 0 {
+			t.Errorf("the filling has ended, or %d pins are queued in vain", g.queue.len())
+		}
+	})
 }
 
 // A request for a waiting or failed pin starts its search, although its lane does not move.
 func TestRequestedPinIsSearchedAtOnce(t *testing.T) {
-	requests := map[string]func(*rig, clusterapi.Pin){
-		"recover": func(g *rig, pin clusterapi.Pin) {
-			_, err := g.Recover(g.t.Context(), pin.Cid)
-			testkit.Must(g.t, err)
-		},
-		"pinned again": func(g *rig, pin clusterapi.Pin) { g.feed.set(pin) },
-	}
-	g := newRig(t)
-	for why := range triggerCount {
-		occupy(g.lanes[why])
-	}
-	pins, blocks := smallPins(3 * len(requests))
-	g.startWithPins(pins[:2*len(requests)])
-	g.feed.set(pins[2*len(requests):]...)
-	g.eventually("all pins wait", func() bool {
-		return g.lanes[scanned].len()+g.lanes[changed].len() == len(pins)
-	})
-	for _, pin := range pins[:len(requests)] {
-		g.finishAttempt(pin.Cid.Cid, errOthersWait)
-	}
-	next := 0
-	for _, state := range []string{"failed", "found by a scan", "new"} {
-		for name, request := range requests {
-			request(g, pins[next])
-			g.eventually(state+", "+name, func() bool { return g.isSearched(pins[next].Cid.Cid) })
-			g.supply(blocks[next])
-			g.awaitLocal(pins[next], clusterapi.IPFSPinStatusRecursive)
-			next++
+	synctest.Test(t, func(t *testing.T) {
+		requests := map[string]func(*rig, clusterapi.Pin){
+			"recover": func(g *rig, pin clusterapi.Pin) {
+				_, err := g.Recover(g.t.Context(), pin.Cid)
+				testkit.Must(g.t, err)
+			},
+			"pinned again": func(g *rig, pin clusterapi.Pin) { g.feed.set(pin) },
 		}
-	}
+		g := newRig(t)
+		for why := range triggerCount {
+			occupy(g.lanes[why])
+		}
+		pins, blocks := smallPins(3 * len(requests))
+		g.startWithPins(pins[:2*len(requests)])
+		g.feed.set(pins[2*len(requests):]...)
+		g.eventually("all pins wait", func() bool {
+			return g.lanes[scanned].len()+g.lanes[changed].len() == len(pins)
+		})
+		for _, pin := range pins[:len(requests)] {
+			g.finishAttempt(pin.Cid.Cid, errOthersWait)
+		}
+		next := 0
+		for _, state := range []string{"failed", "found by a scan", "new"} {
+			for name, request := range requests {
+				request(g, pins[next])
+				g.eventually(state+", "+name, func() bool { return g.isSearched(pins[next].Cid.Cid) })
+				g.supply(blocks[next])
+				g.awaitLocal(pins[next], clusterapi.IPFSPinStatusRecursive)
+				next++
+			}
+		}
+	})
 }
 
 // The cluster is asked again for all waiting pins, without their probes. The pins that are
@@ -146,15 +151,14 @@ func TestAllWaitingPinsAreRetried(t *testing.T) {
 		"restored pins": func(g *rig) { g.RetryMissing(0) },
 		"older pins":    func(g *rig) { g.RetryMissing(g.feed.index()) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		runVirtual(t, name, func(t *testing.T) {
 			g := newRig(t)
 			g.stopSearches()
-			g.stopRounds()
 			pins, blocks := smallPins(100)
 			g.feed.set(pins...)
 			g.startWithPins(pins)
 			g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
+			awaitPauseOfProbes()
 			const found = 50
 			g.add(blocks[:found]...)
 			retry(g)
@@ -169,31 +173,27 @@ func TestAllWaitingPinsAreRetried(t *testing.T) {
 // A flood of repeats empties the lane for new pins. Its running searches must still end early, or
 // they would hold the slots of a gateway for a minute. The search for a new pin goes on.
 func TestRepeatedPinsEndTheirSearchesWhileOthersWait(t *testing.T) {
-	t.Parallel()
-	g := newRig(t)
-	occupy(g.lanes[repeated])
-	// Few slots stay free. On a busy host the first searches would end before all 256 have begun.
-	const free = 2 * freeExtensions
-	for range newSearches - free {
-		g.lanes[changed].running <- struct{}{}
-	}
-	pins, blocks := smallPins(free + 1)
-	g.startWithPins(nil)
-	g.eventually("the scan has ended", func() bool { return g.scansDone.Load() > 0 })
-	first := len(pins) - 1
-	g.feed.set(pins[first])
-	g.eventually("it is searched", func() bool { return g.isSearched(pins[first].Cid.Cid) })
-	g.feed.set(pins[:first]...)
-	g.eventually("the lane is full, and one pin waits", func() bool {
-		return len(g.lanes[changed].running) == newSearches && g.lanes[changed].len() == 1
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		occupy(g.lanes[repeated])
+		pins, blocks := smallPins(newSearches + 1)
+		g.startWithPins(nil)
+		g.eventually("the scan has ended", func() bool { return g.scansDone.Load() > 0 })
+		first := len(pins) - 1
+		g.feed.set(pins[first])
+		g.eventually("it is searched", func() bool { return g.isSearched(pins[first].Cid.Cid) })
+		g.feed.set(pins[:first]...)
+		g.eventually("the lane is full, and one pin waits", func() bool {
+			return len(g.lanes[changed].running) == newSearches && g.lanes[changed].len() == 1
+		})
+		g.feed.set(pins[:first]...)
+		g.eventually("all but the extended ones wait as repeated requests", func() bool {
+			return g.lanes[repeated].len() == first-freeExtensions
+		})
+		if op, _ := g.operation(pins[first].Cid.Cid); op.attempts > 0 {
+			t.Fatalf("the search for the new pin has ended: %v", op.err)
+		}
+		g.supply(blocks[first])
+		g.awaitLocal(pins[first], clusterapi.IPFSPinStatusRecursive)
 	})
-	g.feed.set(pins[:first]...)
-	g.eventually("all but the extended ones wait as repeated requests", func() bool {
-		return g.lanes[repeated].len() == first-freeExtensions
-	})
-	if op, _ := g.operation(pins[first].Cid.Cid); op.attempts > 0 {
-		t.Fatalf("the search for the new pin has ended: %v", op.err)
-	}
-	g.supply(blocks[first])
-	g.awaitLocal(pins[first], clusterapi.IPFSPinStatusRecursive)
 }
