@@ -17,7 +17,7 @@ func TestClientExamples(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "ipfs: {Experimental: {FilestoreEnabled: true}}\n"))
 	examples := filepath.Join(root(), "docs", "clients")
-	packages := testkit.NPMInstall(t, examples, "package.json", "kubo-rpc-client.mjs",
+	packages := testkit.NPMInstall(t, examples, "kubo-rpc-client.mjs",
 		"ipfs-http-client.mjs", "ipfs-cluster.mjs")
 	for _, b := range []*Peer{c.Endpoint, c.Balance()} {
 		t.Run(b.Name, func(t *testing.T) { runExamples(t, c, b, examples, packages) })

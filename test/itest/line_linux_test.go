@@ -94,7 +94,7 @@ func (row lineRow) play(t *testing.T) {
 		testkit.Program(t, row.needs, row.needs)
 	}
 	if row.needs == "node" {
-		helia := testkit.NPMInstall(t, "testdata/helia", "package.json", "fetch.mjs")
+		helia := testkit.NPMInstall(t, "testdata/helia", "fetch.mjs")
 		r.env = append(r.env, "HELIA="+helia)
 	}
 	if row.download {

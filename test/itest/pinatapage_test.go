@@ -46,7 +46,7 @@ func TestPinataPage(t *testing.T) {
 
 	t.Run("browser", func(t *testing.T) {
 		server, page := scriptsOf(t, pinataPage)
-		packages := testkit.NPMInstall(t, filepath.Join("testdata", "s3-form"), "package.json")
+		packages := testkit.NPMInstall(t, filepath.Join("testdata", "s3-form"))
 		testkit.WriteTree(t, packages,
 			map[string]string{"sign.mjs": server + "console.log(JSON.stringify(form))"})
 		followStep(t, home, env, docs.Step{Block: "node " + packages + "/sign.mjs >form.json"})

@@ -22,7 +22,7 @@ func TestPinningServiceCompliance(t *testing.T) {
 	spec := complianceSpec(t)
 	one, three := Start(t, "--peers", "1"), Start(t)
 	balancer := three.Balance()
-	packages := testkit.NPMInstall(t, filepath.Join("testdata", "compliance"), "package.json")
+	packages := testkit.NPMInstall(t, filepath.Join("testdata", "compliance"))
 	checker := filepath.Join(packages, "node_modules", "@ipfs-shipyard",
 		"pinning-service-compliance", "dist")
 	useSpec(t, filepath.Join(checker, "src", "utils", "constants.js"), spec)

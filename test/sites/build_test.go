@@ -16,21 +16,19 @@ import (
 // /docs/deep. Their headings are green, and end with the word VERSION.
 type generator struct {
 	name   string
-	npm    []string // the files for npm install; none: the tool is a Debian package
-	build  string   // the command
-	output string   // the folder that it writes
-	app    bool     // it has routes without files
-	rare   bool     // it runs only with UNDERLAY_ALL_SITES
+	npm    bool   // the tool is a package of npm, and not of Debian
+	build  string // the command
+	output string // the folder that it writes
+	app    bool   // it has routes without files
+	rare   bool   // it runs only with UNDERLAY_ALL_SITES
 }
 
 func generators() []generator {
-	manifest := []string{"package.json"}
 	return []generator{
 		{name: "hugo", build: "hugo --cleanDestinationDir", output: "public"},
-		{name: "vite", build: "vite build", output: "dist", app: true,
-			npm: []string{"package.json", "package-lock.json"}},
-		{name: "astro", build: "astro build", output: "dist", npm: manifest, rare: true},
-		{name: "next", build: "next build", output: "out", npm: manifest, rare: true},
+		{name: "vite", build: "vite build", output: "dist", app: true, npm: true},
+		{name: "astro", build: "astro build", output: "dist", npm: true, rare: true},
+		{name: "next", build: "next build", output: "out", npm: true, rare: true},
 		{name: "mkdocs", build: "mkdocs build", output: "site", rare: true},
 	}
 }
@@ -45,10 +43,10 @@ type project struct {
 
 // install returns a project without its sources.
 func (g generator) install(t *testing.T) project {
-	if len(g.npm) == 0 {
+	if !g.npm {
 		return project{g, t, t.TempDir(), testkit.Program(t, g.name, g.name)}
 	}
-	dir := testkit.NPMInstall(t, filepath.Join("testdata", g.name), g.npm...)
+	dir := testkit.NPMInstall(t, filepath.Join("testdata", g.name))
 	return project{g, t, dir, filepath.Join(dir, "node_modules", ".bin", g.name)}
 }
 

@@ -31,7 +31,7 @@ func axe(t testing.TB) string {
 	axeCore.Lock()
 	defer axeCore.Unlock()
 	if axeCore.script == "" {
-		packages := testkit.NPMInstall(t, filepath.Join("testdata", "axe"), "package.json")
+		packages := testkit.NPMInstall(t, filepath.Join("testdata", "axe"))
 		script := testkit.ReadFile(t, filepath.Join(packages, "node_modules", "axe-core", "axe.min.js"))
 		axeCore.script = string(script)
 	}
