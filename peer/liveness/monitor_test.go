@@ -2,12 +2,14 @@ package liveness
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	basichost "github.com/libp2p/go-libp2p/p2p/host/basic"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -29,6 +31,9 @@ func connect(t *testing.T, listen string) network.Conn {
 
 // The other side must reply at once, and not when its wait for a protocol's name times out.
 func TestEveryTransportAnswersPings(t *testing.T) {
+	usual := basichost.DefaultNegotiationTimeout // libp2p has no option for it
+	basichost.DefaultNegotiationTimeout = time.Hour
+	t.Cleanup(func() { basichost.DefaultNegotiationTimeout = usual })
 	var conns []network.Conn
 	for _, transport := range []string{"tcp/0", "tcp/0/ws", "udp/0/quic-v1",
 		"udp/0/quic-v1/webtransport"} {
@@ -36,13 +41,20 @@ func TestEveryTransportAnswersPings(t *testing.T) {
 	}
 	var m Monitor
 	defer m.Wait()
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+	testkit.Await(t, "all connections are pinged", func() bool {
+		m.PingIdle(ctx, conns)
+		return !slices.ContainsFunc(conns,
+			func(c network.Conn) bool { return m.conns[c].pinged.IsZero() })
+	})
+	m.Wait()
+	if ctx.Err() != nil {
+		t.Error("a ping has waited for a minute")
+	}
 	for _, conn := range conns {
-		testkit.Eventually(t, time.Minute, "an answer on "+conn.RemoteMultiaddr().String(), func() bool {
-			m.PingIdle(ctx, conns)
-			took := m.conns[conn].times().received.Sub(m.conns[conn].pinged)
-			return took > 0 && took < suspectAfter
-		})
+		if state := m.conns[conn]; !state.times().received.After(state.pinged) {
+			t.Errorf("no answer on %s", conn.RemoteMultiaddr())
+		}
 	}
 }
