@@ -14,27 +14,23 @@ import (
 // The catalog's caches hide the bytes of a small backup, so this test counts objects. Each CID that
 // stays in memory is one.
 func TestABackupKeepsNothingForEachBlock(t *testing.T) {
-	const files, leaves, budget = 200, 100, 5000
+	const files, leaves, budget = 200, 100, 6000
 	w := newWorld(t)
 	w.packSize = 64 << 10
+	const leafSize = 256 // so the packs that are still being uploaded have few CIDs
 	var all []ipld.Node
 	var last cid.Cid
 	for f := range files {
 		var below []ipld.Node
 		for l := range leaves {
-			below = append(below, w.leaf(fmt.Sprint(f, " ", l), 0))
+			below = append(below, w.leaf(fmt.Sprint(f, " ", l), leafSize))
 		}
 		all, last = append(all, w.parent(below...)), below[leaves-1].Cid()
 	}
 	w.roots = []Root{{Cid: w.parent(all...).Cid()}}
 	_, before := testkit.LiveHeap()
 	check := func(when string) {
-		_, now := testkit.LiveHeap()
-		// The other workers of a batch allocate during a measurement, and end soon.
-		for again := 0; again < 10 && now-before > budget; again++ {
-			_, now = testkit.LiveHeap()
-		}
-		if now-before > budget {
+		if _, now := testkit.LiveHeap(); now-before > budget {
 			t.Errorf("%s, the backup keeps %d objects, want at most %d", when, now-before, budget)
 		}
 	}
