@@ -17,13 +17,6 @@ func (s *Session) AccountNames(ctx context.Context) api.AccountNames {
 	for _, a := range all {
 		names[a.ID] = a.Name
 	}
-	// Peers before release 0.4 have no account directory. Try the administrators' list of accounts.
-	if err != nil {
-		all, _ := s.API.Accounts(ctx)
-		for _, a := range all {
-			names[a.ID] = a.Name
-		}
-	}
 	// A token that may not list accounts can still look up its own name.
 	if IsStatus(err, http.StatusForbidden) {
 		if self, err := s.API.Self(ctx); err == nil && self.Account == self.Kind+" "+self.ID {

@@ -90,7 +90,7 @@ func (g *Globals) WithSession(cmd *cobra.Command, changes *bool, run Action) *co
 			return err
 		}
 		defer s.API.Close()
-		if err := s.checkPlace(cmd, args); err != nil {
+		if err := checkPlace(cmd, args); err != nil {
 			return err
 		}
 		ctx := cmd.Context()

@@ -153,17 +153,29 @@ func CommandGroup(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command
 		if len(args) == 0 {
 			return cmd.Help()
 		}
-		text := fmt.Sprintf("there is no command \"%s %s\"", cmd.CommandPath(), args[0])
-		if near := closestCommand(cmd, args[0]); near != nil {
-			text += fmt.Sprintf("; did you mean \"%s\"?", near.CommandPath())
-		}
-		return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
+		return unknownCommand(cmd, args[0])
 	}
 	return cmd
 }
 
+// unknownCommand returns the error for a subcommand that cmd lacks, with suggestions.
+func unknownCommand(cmd *cobra.Command, name string) error {
+	meant := suggestedFor(cmd, name)
+	if near := closestCommand(cmd, name); near != nil && len(meant) == 0 {
+		meant = []string{near.CommandPath()}
+	}
+	text := fmt.Sprintf("there is no command \"%s %s\"", cmd.CommandPath(), name)
+	if len(meant) > 0 {
+		text += fmt.Sprintf("; did you mean \"%s\"?", strings.Join(meant, `" or "`))
+	}
+	return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
+}
+
 // unknownFlag adds the closest matching flag to the error as a suggestion.
 func unknownFlag(cmd *cobra.Command, err error) error {
+	if isGroup(cmd) && cmd.Flags().NArg() > 0 {
+		return unknownCommand(cmd, cmd.Flags().Arg(0)) // the flag belongs to the intended command
+	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok || unknown.GetSpecifiedShortnames() != "" {
 		return Usagef("%w; see \"%s --help\"", err, cmd.CommandPath())
@@ -177,25 +189,20 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
 }
 
-// suggestedFor returns the subcommand, at any depth, whose SuggestFor field lists the given name.
-// It returns nil if there is none.
-func suggestedFor(cmd *cobra.Command, name string) *cobra.Command {
+// suggestedFor returns the paths of the subcommands, at any depth, whose SuggestFor field lists the
+// given name.
+func suggestedFor(cmd *cobra.Command, name string) (paths []string) {
 	for _, sub := range cmd.Commands() {
 		if slices.Contains(sub.SuggestFor, name) {
-			return sub
+			paths = append(paths, sub.CommandPath())
 		}
-		if meant := suggestedFor(sub, name); meant != nil {
-			return meant
-		}
+		paths = append(paths, suggestedFor(sub, name)...)
 	}
-	return nil
+	return paths
 }
 
-// closestCommand returns the subcommand that the user probably meant, or nil.
+// closestCommand returns the subcommand whose name resembles the given one, or nil.
 func closestCommand(cmd *cobra.Command, name string) *cobra.Command {
-	if meant := suggestedFor(cmd, name); meant != nil {
-		return meant
-	}
 	var names []string
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -13,9 +12,8 @@ import (
 // takesPlace matches the usage line of a command whose first argument is a file or a folder.
 var takesPlace = regexp.MustCompile(`^\S+ \[?(FILE|FOLDER|DIRECTORY|PLACE|SOURCE\.\.\.)`)
 
-// checkPlace detects a subcommand in the place of a file, as in "backup list". It refuses that at a
-// terminal. A script may depend on such a file name, so it only gets a warning.
-func (s *Session) checkPlace(cmd *cobra.Command, args []string) error {
+// checkPlace refuses a subcommand in the place of a file, as in "backup list".
+func checkPlace(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || !takesPlace.MatchString(cmd.Use) || strings.ContainsAny(args[0], "./") {
 		return nil
 	}
@@ -25,13 +23,8 @@ func (s *Session) checkPlace(cmd *cobra.Command, args []string) error {
 	if info, err := os.Stat(word); meant == "" || err == nil && info.IsDir() {
 		return nil
 	}
-	advice := fmt.Sprintf("did you mean %q? For a file or folder, write ./%s", meant, word)
-	// A word that only resembles a subcommand, such as "store", may well be a file's name.
-	if _, ok := s.Terminal(); ok && usualVerb(word) != "" {
-		return Usagef("there is no command \"%s %s\"; %s", cmd.CommandPath(), word, advice)
-	}
-	s.Warn("warning: %q is taken as a path; %s", word, advice)
-	return nil
+	return Usagef("there is no command \"%s %s\"; did you mean %q? For a file or folder, "+
+		"write ./%[2]s", cmd.CommandPath(), word, meant)
 }
 
 // commandMeant returns the command line to suggest for a word after cmd, or "" if the word does not
@@ -44,7 +37,7 @@ func commandMeant(cmd *cobra.Command, word string) string {
 	switch {
 	case usual == "":
 		return ""
-	case usual == "now" && cmd.HasSubCommands() && !cmd.Hidden:
+	case usual == "now" && cmd.HasSubCommands():
 		return cmd.CommandPath()
 	}
 	return cmd.CommandPath() + " --help"

@@ -95,8 +95,11 @@ func TestConfigFormats(t *testing.T) {
 		got.Cluster.Voters != 5 || strings.Contains(text, secret) {
 		t.Errorf("got %+v, %v from %s", got, err, text)
 	}
-	if printed("--json") != printed() || printed("--format=xml") != "" {
-		t.Error("--json changes the output, or an unknown format is accepted")
+	if got := printed("--json"); got != text {
+		t.Errorf("--json prints %s, want %s", got, text)
+	}
+	if printed("--format=xml")+printed("--json", "--format=yaml") != "" {
+		t.Error("an unknown format, or two formats at once, are accepted")
 	}
 }
 

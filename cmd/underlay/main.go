@@ -139,13 +139,13 @@ func configCommand(env environment) *cobra.Command {
 			"(--config), environment and flags. The console shows those of a running peer.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			write := config.Config.WriteYAML
-			switch {
-			case format == "json":
-				write = config.Config.WriteJSON
-			case format != "yaml":
+			switch asJSON, _ := cmd.Flags().GetBool("json"); {
+			case format != "yaml" && format != "json":
 				return cli.Usagef("--format must be yaml or json, not %q", format)
-			case cmd.Flags().Changed("json"): // existing scripts pass --json, and read YAML
-				defer env.warn("this is YAML; for JSON, use --format=json")
+			case asJSON && format == "yaml" && cmd.Flags().Changed("format"):
+				return cli.Usagef("--json and --format=yaml exclude each other")
+			case asJSON || format == "json":
+				write = config.Config.WriteJSON
 			}
 			env.warnOfVariables()
 			conf, err := load()
@@ -179,9 +179,6 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 	}
 	return func() (config.Config, error) {
 		conf, err := config.Load(config.LoadOptions{File: *file, Getenv: env.lookup, Flags: cmd.Flags()})
-		if err == nil && keepsPublicGateway(conf) {
-			conf.Gateway.Listen = publicGateway
-		}
 		return conf, errors.Join(err, checkMirrorSettings(conf))
 	}
 }

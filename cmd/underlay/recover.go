@@ -23,15 +23,14 @@ func recoverCommand(env environment) *cobra.Command {
 	var load func() (config.Config, error)
 	var yes bool
 	cmd := &cobra.Command{
-		Use:     "recover-majority",
-		Aliases: []string{"recover"},
-		Short:   "Rescue a cluster that has lost its majority for good",
+		Use:        "recover-majority",
+		SuggestFor: []string{"recover"},
+		Short:      "Rescue a cluster that has lost its majority for good",
 		Long: "Make this stopped peer the only member of its cluster. It keeps its pins, keys and " +
 			"settings. Use this command only if a majority of the members is lost for good, and run it on " +
 			"the most up-to-date survivor.\n\nThen start this peer, and after it new peers with empty " +
 			"data directories, which join by themselves. Never start a lost member with its old data " +
 			"again.\n\nTo retry failed pins, see \"underlay pin recover\".",
-		Args: refuseCIDs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			conf, err := load()
 			if err != nil {
@@ -43,15 +42,6 @@ func recoverCommand(env environment) *cobra.Command {
 	load = withConfig(cmd, env)
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
-}
-
-// refuseCIDs helps users of "ipfs-cluster-ctl recover CID".
-func refuseCIDs(_ *cobra.Command, args []string) error {
-	if len(args) > 0 {
-		return cli.UsageError{Err: fmt.Errorf("this command rescues a cluster without a majority; to "+
-			"retry pins, use \"underlay pin recover %s\"", args[0])}
-	}
-	return nil
 }
 
 func recoverPeer(conf config.Config, yes bool, env environment) error {

@@ -47,7 +47,7 @@ func TestStatusFollowsBackups(t *testing.T) {
 	u := newUser(t)
 	u.must("--api", first.API, "backup")
 	c.awaitStatus("Backup  The last complete backup is from", "the system of peer3")
-	u.says("--api "+first.API+" backups", "complete", "the system of peer3")
+	u.says("--api "+first.API+" backup ls", "complete", "the system of peer3")
 	c.expectMetricOnLeader(`underlay_cluster_alerts{kind="backup"} 0`)
 	c.KillAll(c.Peers[1:]...)
 	awaitNoLeader(t, first)

@@ -168,7 +168,7 @@ func TestRestoreBesideThePins(t *testing.T) {
 	}
 }
 
-// `underlay import` adds the output of `ipfs-cluster-service state export` to the pinset. Pins
+// POST /restore adds the output of `ipfs-cluster-service state export` to the pinset. Pins
 // allocated to unknown peers get new holders.
 func testImportOfStockExport(t *testing.T, c *Cluster) {
 	c.add(c.Peers[0], []byte("was here before"), "")
@@ -193,10 +193,8 @@ func testImportOfStockExport(t *testing.T, c *Cluster) {
 	}
 	file := testkit.TempFile(t, "export.json", lines.Bytes())
 	Eventually(t, time.Minute, func() error { // allocation needs the metrics of all peers
-		if out, err := underlay(t, "import", "--api", c.Peers[1].API, file); err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
+		_, err := c.Peers[1].post("/restore", lines.String())
+		return err
 	})
 	c.Acked(moved)
 	got, err := c.Peers[2].Allocation(moved)

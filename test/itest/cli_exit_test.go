@@ -39,7 +39,7 @@ func testCommandLineExitCodes(t *testing.T, c *Cluster) {
 			"--replication-max=2", idCID}, 2, "replication-min"},
 		{"bad address", []string{"--api", "ftp://127.0.0.1", "id"}, 2, "--api"},
 		{"two credentials", []string{"--token=a", "--auth=b:c", "id"}, 2, "choose one"},
-		{"recover of IPFS Cluster", []string{"recover", idCID}, 2, "underlay pin recover " + idCID},
+		{"recover of IPFS Cluster", []string{"recover", idCID}, 2, "underlay pin recover"},
 		{"no such file", []string{"add", "/nonexistent"}, 2, "/nonexistent"},
 		{"not pinned", []string{"pin", "rm", idCID}, 3, "not part of the pinset"},
 		{"status of what is not pinned", []string{"status", idCID}, 3, "not pinned"},

@@ -7,21 +7,16 @@ import (
 	"testing"
 )
 
-// "backup list" writes a file only in a script.
+// A mistyped subcommand of "backup" writes no file.
 func testMistypedSubcommand(t *testing.T, c *Cluster) {
 	u := c.shell()
-	file := filepath.Join(u.dir, "list")
-	shown, err := u.atATerminal("xterm", "", "backup list")
-	if _, absent := os.Stat(file); err == nil || absent == nil || !strings.Contains(shown, "./list") {
-		t.Errorf("at a terminal: %q, %v; the file: %v", shown, err, absent)
+	for _, word := range []string{"list", "chekc"} {
+		u.expect(2, "./"+word, "backup", word)
+		if _, err := os.Stat(filepath.Join(u.dir, word)); err == nil {
+			t.Errorf("backup %s has written a file", word)
+		}
 	}
-	if shown, err := u.atATerminal("xterm", "", "backup store"); err != nil {
-		t.Errorf("a name that resembles a subcommand: %q, %v", shown, err)
-	}
-	out := u.run("", "backup", "list")
-	if _, err := os.Stat(file); err != nil || out.code != 0 || !strings.Contains(out.stderr, "./list") {
-		t.Errorf("in a script: %+v; the file: %v", out, err)
-	}
+	u.must("backup", "./list")
 }
 
 // A command names the wrong listener in one line.

@@ -248,7 +248,7 @@ func TestCommandLineCluster(t *testing.T) {
 		{"id"}, {"id", "-q"}, {"id", "--json"},
 		{"health"}, {"health", "--json"}, {"gc"}, {"gc", "--json", "--local"}, {"verify"},
 		{"verify", "--repair", "peer2"}, {"backup", "pins"}, {"restore", "pins"},
-		{"restore", "--force", "--json", "pins"}, {"import", "pins"}, {"peers", "rm", "nobody"},
+		{"restore", "--force", "--json", "pins"}, {"peers", "rm", "nobody"},
 	} {
 		u.say(args...)
 	}

@@ -274,7 +274,7 @@ func killPrunes(s *site, d *destination, killPoints []killPoint) {
 		}
 		kept := s.backUp(writer).Snapshot.ID
 		s.reconfigure(2000*time.Hour, map[string]any{"keep_last": 1})
-		s.interrupt(m, writer, d, inspector, "backups", "prune")
+		s.interrupt(m, writer, d, inspector, "backup", "prune")
 
 		// One snapshot with its three parts, and one pack with its list.
 		left := slices.Sorted(maps.Keys(d.files("")))

@@ -172,7 +172,7 @@ func (m *backupModel) fill() {
 	if out := m.user(m.p).run("", "backup"); out.code != 0 {
 		expectFailure(m.t, "backup", out, "no room")
 	}
-	m.user(m.p).must("backups", "prune")
+	m.user(m.p).must("backup", "prune")
 	m.store.SetCapacity(storetest.Unlimited)
 }
 
@@ -231,7 +231,7 @@ func (m *backupModel) harm(do func(pack string)) {
 	harmed := m.backUp(m.p).Snapshot.ID
 	packs := m.store.List("packs/")
 	do(packs[len(packs)-1])
-	look := []string{"backups", "backups prune", "backups check", "backup"}[m.random.IntN(4)]
+	look := []string{"backup ls", "backup prune", "backup check", "backup"}[m.random.IntN(4)]
 	m.user(m.p).run("", strings.Fields(look)...)
 	if b := m.awaitFilled(m.p); b.Complete != nil && b.Complete.ID == harmed {
 		m.t.Fatalf("after %q the harmed snapshot is complete", look)

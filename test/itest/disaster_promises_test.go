@@ -99,8 +99,8 @@ func savesTheRest(s *site, p *Peer, d *destination) {
 	s.must(p.Do(http.MethodPost, "/pins/"+nowhere+"?name=wanted"))
 	u := s.user(p)
 	u.fails("backup", nowhere, "wanted", "incomplete: lacks 1 root", "the rest is saved")
-	u.fails("backups check", "incomplete: lacks 1 root")
-	u.says("backups", "incomplete: lacks 1 root")
+	u.fails("backup check", "incomplete: lacks 1 root")
+	u.says("backup ls", "incomplete: lacks 1 root")
 	u.says("restore --force --dry-run", "incomplete: it lacks 1 root")
 	Eventually(s.t, time.Minute, func() error {
 		return contains(u.run("", "status").stdout, "! The latest backup is incomplete")
@@ -153,8 +153,8 @@ func sparesForeignSnapshots(s *site, p *Peer, d *destination) {
 		func(b api.Backups) bool { return strings.Contains(b.Failure, "another cluster") })
 	s.reconfigure(0, nil)
 	u.fails("backup", "another cluster", "--take-over")
-	u.fails("backups prune", "another cluster")
-	u.must("backups", "check")
+	u.fails("backup prune", "another cluster")
+	u.must("backup", "check")
 	d.expectUnchanged(before)
 
 	u.must("backup", "--take-over")
@@ -182,7 +182,7 @@ func namesDamage(s *site, p *Peer, d *destination) {
 	fresh.awaitBackups(q, "the state",
 		func(b api.Backups) bool { return b.Job != nil && b.Job.Ended() })
 	for range 2 {
-		fresh.user(q).fails("backups check "+d.to, damaged)
+		fresh.user(q).fails("backup check "+d.to, damaged)
 	}
 	release()
 	expectFailure(s.t, "restore", restore(), flipped, damaged, gone, missing, "the rest is restored")
@@ -190,15 +190,15 @@ func namesDamage(s *site, p *Peer, d *destination) {
 	fresh.expectServed(q, intact, content)
 
 	u := s.user(p)
-	u.fails("backups check", flipped, damaged, gone, missing, "2 damaged files, 2 items lost")
+	u.fails("backup check", flipped, damaged, gone, missing, "2 damaged files, 2 items lost")
 	s.backUp(p)
-	u.must("backups", "check")
+	u.must("backup", "check")
 	fresh.user(q).must("restore", "--wait", "--force", d.to)
 	fresh.must(nil, fresh.allHeld())
 }
 
 // The packs also have content that was removed or made private before the snapshot. A restored
-// cluster does not serve it. `backups stop` ends the reading from the destination.
+// cluster does not serve it. `backup stop` ends the reading from the destination.
 func hidesRemovedContent(s *site, p *Peer, d *destination) {
 	_, withheld := s.addInOwnPack(d, []byte("keeps the restore going"))
 	e := newInventory(s)
@@ -235,10 +235,10 @@ func hidesRemovedContent(s *site, p *Peer, d *destination) {
 			s.t.Errorf("%s is served: gateway: %v, API: %v", cid, gateway, api)
 		}
 	}
-	if out := u.run("", "backups"); !strings.Contains(out.stderr, "the holders are filling up") {
-		s.t.Errorf("underlay backups: %+v", out)
+	if out := u.run("", "backup", "ls"); !strings.Contains(out.stderr, "the holders are filling up") {
+		s.t.Errorf("underlay backup ls: %+v", out)
 	}
-	u.must("backups", "stop")
+	u.must("backup", "stop")
 	s.awaitFilled(p)
 }
 
@@ -333,11 +333,11 @@ func stopsBackup(s *site, p *Peer, d *destination) {
 	before, backup := d.files(""), u.start("backup")
 	s.awaitBackups(p, "the backup",
 		func(b api.Backups) bool { return b.Job.Step == "copying content" })
-	u.must("backups", "stop")
+	u.must("backup", "stop")
 	if out := backup(); out.code == 0 || !strings.Contains(out.stderr, "was stopped") {
 		s.t.Errorf("the stopped command: %+v", out)
 	}
-	u.fails("backups stop", "no job is running")
+	u.fails("backup stop", "no job is running")
 	d.expectUnchanged(before)
 	s.reconfigure(0, map[string]any{"rate": "0"})
 	s.backUp(p)
@@ -349,7 +349,7 @@ func waitsForTheDisk(s *site, p *Peer, d *destination) {
 	aside := filepath.Join(s.t.TempDir(), "unmounted")
 	s.must(nil, os.Rename(d.to, aside))
 	s.user(p).fails("backup", d.to, "mount it", "--take-over")
-	s.user(p).fails("backups", d.to, "does not exist")
+	s.user(p).fails("backup ls", d.to, "does not exist")
 	s.must(nil, os.Rename(aside, d.to))
 
 	s.loseAll()

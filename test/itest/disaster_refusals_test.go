@@ -32,9 +32,9 @@ func TestUnusableDestinations(t *testing.T) {
 			u.env = append(u.env, row.variable)
 		}
 		u.fails("restore "+row.place+"/", row.place, row.says)
-		u.fails("backups check "+row.place, row.place, row.says)
+		u.fails("backup check "+row.place, row.place, row.says)
 		if row.says != "has no snapshot" { // that is an empty list
-			u.fails("backups "+row.place, row.place, row.says)
+			u.fails("backup ls "+row.place, row.place, row.says)
 		}
 	}
 	for i, row := range []struct{ to, secret, says string }{
@@ -43,7 +43,7 @@ func TestUnusableDestinations(t *testing.T) {
 	} {
 		s.reconfigure(time.Duration(i+1)*time.Hour,
 			map[string]any{"to": row.to, "s3_secret": row.secret})
-		for _, command := range []string{"backup", "backups prune", "restore"} {
+		for _, command := range []string{"backup", "backup prune", "restore"} {
 			s.user(p).fails(command, row.to, row.says)
 		}
 	}
@@ -59,7 +59,7 @@ func TestDestinationOfAnAbsentPeer(t *testing.T) {
 	s.backUp(s.Peers[0])
 	s.Kill(s.Peers[2])
 	s.AwaitReady(s.running()...)
-	for _, command := range []string{"backup", "backups", "restore"} {
+	for _, command := range []string{"backup", "backup ls", "restore"} {
 		s.user(s.Peers[0]).fails(command, "peer3", "does not answer")
 	}
 }

@@ -49,11 +49,11 @@ func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
 	file := filepath.Join(d.to, "snapshots", last+".json")
 	data, err := os.ReadFile(file)
 	s.must(nil, errors.Join(err, os.WriteFile(file, stripSnapshot(s.t, data), 0o600)))
-	u.fails("backups check", last, "stripped")
+	u.fails("backup check", last, "stripped")
 
 	s.loseAll()
 	s.found(1)
-	u.fails("backups check", last, "stripped")
+	u.fails("backup check", last, "stripped")
 	u.fails("restore", last, "--unverified")
 	u.fails("restore --pins-only", last, "--unverified")
 	for flags, want := range map[string]string{
@@ -86,7 +86,7 @@ func sparesTheOriginal(s *site, p *Peer, d *destination) {
 	s.RestartReady(p)
 	u := s.user(p)
 	u.fails("backup", "a copy", "--take-over")
-	u.fails("backups prune", "a copy")
+	u.fails("backup prune", "a copy")
 	d.expectUnchanged(before)
 	u.must("restore", "--force", "--wait")
 	s.must(p.Allocation(cid))

@@ -39,7 +39,7 @@ func TestColleaguesShareAName(t *testing.T) {
 	ben.says("names set --spa shop", "a single-page app")
 	ben.says("names down shop", "ask its owner, anna")
 	admin.must("names", "rollback", "shop")
-	ben.says("names log shop", "  anna  ", "put live by the operator")
+	ben.says("names history --versions shop", "  anna  ", "put live by the operator")
 	ben.says("names ls", "  cluster  ", "single-page app; shared with ben")
 	anna.says("names history", "  ben  ", "replaced prices.txt in shop", "added ben as an editor of")
 	anna.says("names unshare shop ben", "shared with nobody")
@@ -52,7 +52,7 @@ func TestColleaguesShareAName(t *testing.T) {
 		t.Errorf("a publish token: %+v", out)
 	}
 	c.must(nil, c.allShow("ben", "/ipns/shop/prices.txt"))
-	ben.says("names log shop", "put live by deploy")
+	ben.says("names history --versions shop", "put live by deploy")
 	for name, want := range map[string]int{"shop": http.StatusOK, "other": http.StatusForbidden} {
 		if got, _ := c.Peers[0].Try(http.MethodGet, "/names/"+name+"/blocks", token); got != want {
 			t.Errorf("a publish token lists the blocks of %s: status %d", name, got)

@@ -66,11 +66,11 @@ func TestWaitingPinsAreRequestedAgain(t *testing.T) {
 		"in bulk":         func(cid string) { u.run(cid+"\n", "--api", p.API, "pin", "add", "-") },
 		"kubo's pin add":  func(cid string) { c.must(p.RPC("pin/add", cid)) },
 		"pinning service": func(cid string) { c.must(p.RequestPin(cid, "again")) },
-		"import": func(cid string) {
+		"adopt": func(cid string) {
 			published.Delete(cid)
 			file := filepath.Join(t.TempDir(), "content.car")
 			c.must(nil, os.WriteFile(file, testkit.TextCAR(fmt.Sprint(n)), 0o600))
-			run("import", "--patience=20s", file)
+			run("adopt", "--patience=20s", file)
 		},
 	} {
 		n++

@@ -193,7 +193,8 @@ func (o *addOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 		version = 1
 	}
 	if version == 1 && o.flags.Changed("raw-leaves") && !query.Has("raw-leaves") {
-		s.Warn("--raw-leaves=false has no effect with CID version 1; \"ipfs add\" can combine them")
+		return nil, cli.Usagef("CID version 1 implies raw leaves; leave out --raw-leaves=false, or " +
+			"use \"ipfs add\", which can combine them")
 	}
 	query.Set("cid-version", strconv.Itoa(version))
 	return query, nil

@@ -37,12 +37,12 @@ func TestAddPrintsOnlyWhatIsAcknowledged(t *testing.T) {
 	}
 }
 
-func TestAddWarnsOfAnIgnoredFlag(t *testing.T) {
+func TestAddRefusesVersion1WithoutRawLeaves(t *testing.T) {
 	file := filepath.Join(testkit.TempTree(t, map[string]string{"a": "a"}), "a")
-	for flags, warns := range map[string]bool{"--cid-version=1 --raw-leaves=false": true,
+	for flags, refused := range map[string]bool{"--cid-version=1 --raw-leaves=false": true,
 		"--cid-version=1 --raw-leaves": false, "--cid-version=1": false, "--raw-leaves=false": false} {
-		_, stderr, _ := command(t, http.NotFound, strings.Fields("add "+flags+" "+file)...)
-		if strings.Contains(stderr, "has no effect") != warns {
+		_, stderr, code := command(t, http.NotFound, strings.Fields("add "+flags+" "+file)...)
+		if (code == 2 && strings.Contains(stderr, `"ipfs add"`)) != refused {
 			t.Errorf("%s: %q", flags, stderr)
 		}
 	}

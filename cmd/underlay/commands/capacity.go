@@ -11,7 +11,6 @@ import (
 )
 
 // printCapacity prints how many peers may be lost, the room, and the transfers between members.
-// Releases before 0.4 report none of them.
 func printCapacity(s *cli.Session, o api.Overview) {
 	if o.Room == nil {
 		return

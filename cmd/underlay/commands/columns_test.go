@@ -21,9 +21,10 @@ func TestColumnsForScripts(t *testing.T) {
 		"/access/accounts":  `[{"id":"cluster","name":"cluster"}]`,
 		"/buckets":          "[" + bucket + `,{"name":"c"}]`,
 		"/buckets/b":        bucket,
-		"/buckets/c":        `{"name":"c","objects":0,"bytes":0,"readers":[{"who":"owner"}]}`,
-		"/names":            "[" + name + "]",
-		"/names/shop":       name,
+		"/buckets/c": `{"name":"c","kind":"on-ipfs","unchosen":true,"objects":0,"bytes":0,` +
+			`"readers":[{"who":"owner"}]}`,
+		"/names":      "[" + name + "]",
+		"/names/shop": name,
 		"/history/names": `[{` + at + `,"did":"removed","title":"a","cid":"x"},` +
 			`{` + at + `,"did":"removed","title":"b","cid":"y",` + anna + `}]`,
 		"/audit": `{` + at + `,"account":"cluster","from":"::1","what":"a"}` + "\n" +
@@ -34,7 +35,7 @@ func TestColumnsForScripts(t *testing.T) {
 		"s3 ls": {"b cluster 1 2 B off 2 - private everybody by the policy (pub/*)",
 			"c cluster 0 0 B off default - on-ipfs? only the owner"},
 		"names ls": {"shop 1h ago cluster 2 2 http://shop"},
-		"names log shop": {"old 1h ago cluster",
+		"names history --versions shop": {"old 1h ago cluster",
 			"new 1h ago marketing current published by anna; put live by the operator 1h ago"},
 		"names history": {"1h ago cluster removed a x", "1h ago marketing removed b (by anna) y"},
 		"audit":         {"1h ago cluster ::1 a", "1h ago marketing ::1 b (by anna)"},

@@ -135,9 +135,9 @@ func TestEventsResume(t *testing.T) {
 // People read the names of accounts, not their IDs.
 func TestAccountsByName(t *testing.T) {
 	answers := map[string]string{
-		"/access/accounts": `[{"id":"token 5f0c","name":"website"}]`,
-		"/audit":           `{"id":"1","account":"token 5f0c","what":"key/gen"}` + "\n",
-		"/events":          "event: pinned\ndata: {\"type\":\"pinned\",\"by\":\"token 5f0c\"}\n\n",
+		"/access/directory": `[{"id":"token 5f0c","name":"website"}]`,
+		"/audit":            `{"id":"1","account":"token 5f0c","what":"key/gen"}` + "\n",
+		"/events":           "event: pinned\ndata: {\"type\":\"pinned\",\"by\":\"token 5f0c\"}\n\n",
 	}
 	for _, args := range [][]string{{"audit"}, {"events", "--count=1"}} {
 		stdout, stderr, _ := command(t, func(w http.ResponseWriter, r *http.Request) {

@@ -63,7 +63,7 @@ func TestHelpListsEverydayCommandsFirst(t *testing.T) {
 	short, _, _ := command(t, nil, "--help")
 	all, _, _ := command(t, nil, "help", "--all")
 	for name, want := range map[string][2]bool{"add": {true, true}, "adopt": {true, true},
-		"gc": {false, true}, "completion": {false, true}, "backups": {}, "import": {}} {
+		"gc": {false, true}, "completion": {false, true}, "man": {}} {
 		row := "\n  " + name + " "
 		if got := [2]bool{strings.Contains(short, row), strings.Contains(all, row)}; got != want {
 			t.Errorf("the short and the full help list %s: %v, want %v", name, got, want)
@@ -86,16 +86,9 @@ func TestHiddenSpellings(t *testing.T) {
 	}
 	const pin = "pin add bafkqaalb "
 	for shown, hidden := range map[string]string{
-		"backup ls":                     "backups",
-		"backup ls /mnt/a":              "backups /mnt/a",
-		"backup check":                  "backups check",
-		"backup prune --dry-run":        "backups prune --dry-run",
-		"backup stop":                   "backups stop",
-		"adopt --dry-run /mnt/kubo":     "import --dry-run /mnt/kubo",
-		"names history --versions shop": "names log shop",
-		pin + "--copies 2-3":            pin + "--replication-min 2 --replication-max 3",
-		pin + "--copies default":        pin + "--replication 0",
-		pin + "--copies all":            pin + "--replication-min -1 --replication-max -1",
+		pin + "--copies 2-3":     pin + "--replication-min 2 --replication-max 3",
+		pin + "--copies default": pin + "--replication 0",
+		pin + "--copies all":     pin + "--replication-min -1 --replication-max -1",
 	} {
 		if got, want := requestsOf(hidden), requestsOf(shown); got != want || want == "" {
 			t.Errorf("%s sends %q, but %s sends %q", hidden, got, shown, want)
@@ -106,13 +99,29 @@ func TestHiddenSpellings(t *testing.T) {
 	}
 }
 
-// A script is warned of a subcommand in the place of a file.
+// An unknown command sends nothing, and its error names the intended one, whatever flags follow.
+func TestSuggestedCommands(t *testing.T) {
+	for line, meant := range map[string]string{
+		"backups": "backup ls", "backups prune --dry-run": "backup ls", "import pins": "adopt",
+		"import --dry-run /mnt/kubo": "adopt", "names log shop": "names history",
+		"recover bafkqaalb": "pin recover", "statsu": "status",
+	} {
+		_, stderr, code := command(t, func(_ http.ResponseWriter, r *http.Request) {
+			t.Errorf("%s: unexpected %s %s", line, r.Method, r.URL.Path)
+		}, strings.Fields(line)...)
+		if code != cli.ExitUsage || !strings.Contains(stderr, `did you mean "underlay `+meant+`"`) {
+			t.Errorf("%s: exit code %d, %q, want the suggestion %q", line, code, stderr, meant)
+		}
+	}
+}
+
+// A subcommand in the place of a file is refused, in a script too.
 func TestSubcommandAsArgument(t *testing.T) {
 	t.Chdir(testkit.TempTree(t, map[string]string{"snapshots/a": ""}))
 	rows := map[string]string{
 		"backup list": "backup ls", "backup status": "backup ls", "backup verify": "backup check",
 		"backup now": "backup", "backup chekc": "backup check", "backup -q cancel": "backup stop",
-		"backups verify": "backups check", "backup check now": "backup check --help",
+		"backup backups": "", "backup check now": "backup check --help",
 		"diag list": "diag --help", "export status": "export --help", "adopt stop": "adopt --help",
 		"restore list": "restore --help", "backup ./list": "", "backup nightly": "", "backup -": "",
 		"backup snapshots": "", "cat list": "",
@@ -125,10 +134,10 @@ func TestSubcommandAsArgument(t *testing.T) {
 		}
 	})
 	for line, meant := range rows {
-		_, stderr, _ := command(t, http.NotFound, strings.Fields(line)...)
+		_, stderr, code := command(t, http.NotFound, strings.Fields(line)...)
 		if meant == "" && strings.Contains(stderr, "did you mean") ||
-			meant != "" && !strings.Contains(stderr, `"underlay `+meant+`"`) {
-			t.Errorf("%s: %q, want the suggestion %q", line, stderr, meant)
+			meant != "" && (code != cli.ExitUsage || !strings.Contains(stderr, `"underlay `+meant+`"`)) {
+			t.Errorf("%s: exit code %d, %q, want the suggestion %q", line, code, stderr, meant)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestAccountsAreShownByName(t *testing.T) {
 	for _, args := range []string{"s3 key create", "names give site shop"} {
 		for status, want := range map[int]string{200: "shop", 403: "token 5f0c"} {
 			stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/access/accounts" {
+				if r.URL.Path == "/access/directory" || r.URL.Path == "/access/accounts" {
 					w.WriteHeader(status)
 					fmt.Fprint(w, `[{"id":"token 5f0c","name":"shop"}]`)
 					return
@@ -83,8 +83,9 @@ func TestSlipsInArguments(t *testing.T) {
 // Warnings about a new credential are printed even with --quiet, which most scripts use.
 func TestWarningsOfNewCredentials(t *testing.T) {
 	answers := map[string]string{
-		"/buckets":         `[{"name":"photos","account":"user ann"}]`,
-		"/access/accounts": `[{"id":"user kim","name":"kim"}]`,
+		"/buckets":          `[{"name":"photos","account":"user ann"}]`,
+		"/access/accounts":  `[{"id":"user kim","name":"kim"}]`,
+		"/access/directory": `[{"id":"user kim","name":"kim"}]`,
 		"/access/s3keys": `{"account":"user kim","scopes":["add","pin"],"endpoint":"http://s3",
 			"default_kind":"private"}`,
 		"/access/users": `{"name":"kim","account":"user kim"}`,

@@ -12,7 +12,7 @@ import (
 func TestStatusWithFeatures(t *testing.T) {
 	peer := func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, map[string]string{
-			"/buckets":  `[{"name":"a","kind":"private"},{"name":"b"}]`,
+			"/buckets":  `[{"name":"a","kind":"private"},{"name":"b","unchosen":true}]`,
 			"/overview": `{"leader":"1","counts":{},"backup":{"filling":true}}`,
 		}[r.URL.Path])
 	}

@@ -211,8 +211,9 @@ func usesStdin(args []string) bool { return len(args) == 1 && args[0] == "-" }
 func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 	var wait, all bool
 	cmd := &cobra.Command{
-		Use:   "recover NAME|CID...|--all",
-		Short: "Retry failed or waiting pins now",
+		Use:        "recover NAME|CID...|--all",
+		SuggestFor: []string{"recover"},
+		Short:      "Retry failed or waiting pins now",
 		Long: "Retry failed pins now, not after the next pause. A pin that waits for its turn to be " +
 			"searched goes first. To repair a cluster that has lost most of its peers, " +
 			"see \"underlay recover-majority\".",

@@ -14,7 +14,6 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/feature/moves/pinlist"
@@ -48,7 +47,7 @@ func ownUnpinSender(c *client.Client) bulkSender {
 			}
 			result := client.BulkResult{Line: number, Cid: change.Cid, Status: http.StatusOK}
 			switch _, err := c.UnpinOwn(ctx, change.Cid); {
-			case cli.IsStatus(err, http.StatusNotFound) && client.CodeOf(err) != api.CodeUnknownRoute:
+			case cli.IsStatus(err, http.StatusNotFound):
 				result.Status, result.Error = http.StatusNotFound, err.Error()
 			case cli.IsStatus(err, http.StatusBadRequest):
 				result.Status, result.Error = http.StatusBadRequest, err.Error()
@@ -153,13 +152,9 @@ type parseReport struct {
 // the line numbers in the peer's results match the numbers of the entries.
 func writeChanges(w io.Writer, in io.Reader, template bulkChange) (found parseReport, err error) {
 	buffered := bufio.NewWriter(w)
-	written, guessed := 0, false
+	written := 0
 	out := json.NewEncoder(buffered)
 	found.notes, err = pinlist.ReadWithNotes(in, template.PinOptions, func(e pinlist.Entry) error {
-		// A line with extra columns is accepted, because scripts rely on that.
-		if errors.Is(e.Err, pinlist.ErrColumns) {
-			e.Err, guessed = nil, template.Op == "pin"
-		}
 		if template.Op == "unpin" && pinlist.IsOptionError(e.Err) {
 			e.Err, e.PinOptions = nil, template.PinOptions
 		}
@@ -180,9 +175,5 @@ func writeChanges(w io.Writer, in io.Reader, template bulkChange) (found parseRe
 		}
 		return out.Encode(bulkChange{template.Op, e.Cid, e.PinOptions})
 	})
-	if guessed {
-		found.notes = append(found.notes, "the list has no header, so the second column is taken as "+
-			"the name, and the following ones are dropped")
-	}
 	return found, errors.Join(err, buffered.Flush())
 }

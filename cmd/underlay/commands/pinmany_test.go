@@ -61,13 +61,20 @@ func TestFaultsAndNotesOfLists(t *testing.T) {
 		`["bafkqaalb"`:                   "nothing was changed: the list does not end",
 		`[{"cid":"bafkqaalb","size":1}]`: "fields of the list: size",
 		"cid,size\nbafkqaalb,1":          "fields of the list: size",
-		"bafkqaalb\tx\t3":                "the second column is taken as the name",
 	} {
 		var changed atomic.Bool
 		said := pinMany(t, strings.NewReader(list), func() { changed.Store(true) })
 		if !strings.Contains(said, want) || changed.Load() == strings.HasPrefix(want, "nothing") {
 			t.Errorf("%s: got %q, changed: %t, want %q", list, said, changed.Load(), want)
 		}
+	}
+}
+
+// Any of the further columns may be the name, so the line is not pinned.
+func TestColumnsNeedAHeader(t *testing.T) {
+	said := pinMany(t, strings.NewReader("bafkqaalb\tx\t3"), func() { t.Error("the line is sent") })
+	if !strings.Contains(said, "needs a header") {
+		t.Errorf("got %q, want an error about the header", said)
 	}
 }
 

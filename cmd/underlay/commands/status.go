@@ -75,7 +75,7 @@ func showStatus(ctx context.Context, s *cli.Session, cid string) error {
 }
 
 func showAnnouncements(ctx context.Context, s *cli.Session, cid string) {
-	// Most private clusters, and releases before 0.3, have no announcements.
+	// Most private clusters have no announcements.
 	announced, _ := s.API.Announcements(ctx, cid)
 	for _, line := range human.Announcements(announced, time.Now()) {
 		s.Printf("%s", cli.Printable(line))

@@ -18,8 +18,9 @@ import (
 
 func listCommand(g *cli.Globals) *cobra.Command {
 	return g.ReadCommand(&cobra.Command{
-		Use:   "ls [PLACE]",
-		Short: "List the backups with content",
+		Use:        "ls [PLACE]",
+		SuggestFor: []string{"backups"},
+		Short:      "List the backups with content",
 		Long: "List the snapshots in the destination of the setting backup.to, or in another place: a " +
 			"directory on a peer's machine, or s3://BUCKET/PREFIX with the usual AWS variables. Roots are " +
 			"pins and trees of files. STATE shows whether a snapshot is complete, as far as the " +

@@ -17,7 +17,6 @@ func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
 			cli.AddEveryday(root, cli.GroupBackUp, backupCommand(g), restoreCommand(g))
-			root.AddCommand(backupsCommand(g), importCommand(g))
 		},
 		Status:         backupStatus,
 		AfterNewSecret: backUpWithNewSecret,

@@ -68,7 +68,7 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 			return cli.Usagef("--snapshot, --wait and --unverified need a destination, and %s is no "+
 				"directory here; end the name of a directory on a peer's machine with a slash", args[0])
 		}
-		return sendBackup(ctx, s, args[0], how, false)
+		return sendBackup(ctx, s, args[0], how)
 	})
 }
 
@@ -110,10 +110,8 @@ func (f *restoreFlags) check(cmd *cobra.Command) error {
 	return nil
 }
 
-// sendBackup restores a backup or imports an IPFS Cluster export. It refuses a file of the other
-// kind, because a restore replaces pins, whereas an import adds to them.
-func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFlags,
-	stock bool) error {
+// sendBackup restores a state file. It refuses an export of IPFS Cluster, which is for adopt.
+func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFlags) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return cli.UsageError{Err: err}
@@ -121,14 +119,12 @@ func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFla
 	defer file.Close()
 	summary, err := backup.Read(file, backup.Visitor{})
 	switch {
-	case !stock && errors.Is(err, backup.ErrDamaged) && summary.Taken.IsZero():
+	case errors.Is(err, backup.ErrDamaged) && summary.Taken.IsZero():
 		return fmt.Errorf("%s is not a backup of underlay, or its first line is damaged; if it is "+
 			"compressed or encrypted, unpack it first", path)
 	case err != nil:
 		return fmt.Errorf("%s: %w", path, err)
-	case stock && !summary.Stock:
-		return cli.Usagef("%s is a backup of underlay; use \"underlay restore\"", path)
-	case !stock && summary.Stock:
+	case summary.Stock:
 		return cli.Usagef("%s is not a backup of underlay; for an export of IPFS Cluster, use "+
 			"\"underlay adopt\"", path)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
-	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -40,12 +39,6 @@ func confirmRestore(ctx context.Context, s *cli.Session, how restoreFlags, send 
 	how.DryRun = true
 	planned, err := send(ctx, how.RestoreOptions)
 	switch {
-	case client.CodeOf(err) == api.CodeUnknownRoute:
-		if !how.Only.IsZero() {
-			return err
-		}
-		s.Note("this peer runs a release before 0.4; it cannot show what the restore removes, and it " +
-			"keeps neither locks nor denials")
 	case err != nil:
 		return err
 	case !how.Force && !how.warned():

@@ -19,7 +19,7 @@ type backupFields struct {
 
 // backupStatus describes the latest backup, and a restore whose content is still being fetched.
 func backupStatus(_ context.Context, _ *cli.Session, o api.Overview) (status cli.Status) {
-	if o.Backup == nil { // the peer runs a release before 0.4
+	if o.Backup == nil {
 		return status
 	}
 	var fields backupFields

@@ -19,7 +19,7 @@ func status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 	if o.Leader == "" {
 		return cli.Status{}
 	}
-	all, _ := s.API.Mirrors(ctx) // on an error, as from a release before 0.6, no mirrors are listed
+	all, _ := s.API.Mirrors(ctx) // on an error, no mirrors are listed
 	var lines []string
 	for _, m := range all {
 		refreshed := "never refreshed"

@@ -15,7 +15,7 @@ import (
 func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
-			cli.AddEveryday(root, cli.GroupMove, AdoptCommand(g), exportCommand(g))
+			cli.AddEveryday(root, cli.GroupMove, adoptCommand(g), exportCommand(g))
 			cli.AddToGroup(root, cli.GroupMove, movesCommand(g))
 		},
 	}

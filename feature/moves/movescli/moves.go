@@ -22,12 +22,12 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// AdoptCommand returns the command adopt.
-func AdoptCommand(g *cli.Globals) *cobra.Command {
+func adoptCommand(g *cli.Globals) *cobra.Command {
 	var r api.MoveRequest
 	cmd := &cobra.Command{
-		Use:   "adopt SOURCE...",
-		Short: "Move in from kubo, IPFS Cluster, CAR files or a service",
+		Use:        "adopt SOURCE...",
+		SuggestFor: []string{"import"},
+		Short:      "Move in from kubo, IPFS Cluster, CAR files or a service",
 		Long: "Take over a kubo repository, an IPFS Cluster, CAR files, a list of CIDs (- is standard " +
 			"input), a bucket or a pinning service. The peer reads folders and CAR files on its own " +
 			"machine. The token of a service comes from UNDERLAY_SOURCE_TOKEN, and access to a bucket " +

@@ -3,7 +3,6 @@ package pinlist
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -158,10 +157,6 @@ func (it *item) readHandwritten(line string) error {
 
 var errNoHeader = errors.New("a table needs a header that calls one column cid, such as cid,name")
 
-// ErrColumns reports a line with a CID and several further columns, any of which may be the name.
-// The entry has the CID, and the first of them as its name.
-var ErrColumns = fmt.Errorf("%w", errNoHeader)
-
 // readName reads the text after a CID.
 func (it *item) readName(rest string) error {
 	name := strings.TrimSpace(rest)
@@ -181,7 +176,7 @@ func (it *item) readName(rest string) error {
 		for _, word := range wordsOf(name[len(first):]) {
 			it.notes.further.addFields([]field{{label: unlabeled, text: word}}, it.Cid)
 		}
-		return optionError{ErrColumns}
+		return optionError{errNoHeader} // any of the further columns may be the name
 	}
 	return nil
 }

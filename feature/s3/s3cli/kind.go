@@ -176,14 +176,10 @@ func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 	return nil
 }
 
-// isUnchosen reports whether a bucket is on IPFS only by default, because nobody chose its kind.
-// Peers before release 0.4 report no kind.
-func isUnchosen(b api.Bucket) bool { return b.Unchosen || b.Kind == "" }
-
 // kindCell describes the kind of a bucket in a table.
 func kindCell(b api.Bucket) string {
 	switch c := b.Changing; {
-	case isUnchosen(b):
+	case b.Unchosen:
 		return api.OnIPFS + "?"
 	case b.Uncollected:
 		return b.Kind + "!"

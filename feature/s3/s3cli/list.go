@@ -59,9 +59,6 @@ func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
 }
 
 func readersCell(b api.Bucket) string {
-	if len(b.Readers) == 0 { // peers of older releases do not report the readers
-		return "unknown"
-	}
 	return cmp.Or(strings.Join(human.OtherReaders(b), "; "), "only the owner")
 }
 

@@ -20,7 +20,7 @@ func s3Status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 	if o.Leader == "" {
 		return cli.Status{}
 	}
-	all, _ := s.API.Buckets(ctx) // on an error, as from a release before 0.3, no buckets are listed
+	all, _ := s.API.Buckets(ctx) // on an error, no buckets are listed
 	fields := bucketFields{exposedBuckets: exposedAmong(all)}
 	for _, b := range all {
 		fields.Buckets = append(fields.Buckets, b.Name)
@@ -48,7 +48,7 @@ type exposedBuckets struct {
 
 func exposedAmong(all []api.Bucket) (e exposedBuckets) {
 	for _, b := range all {
-		if isUnchosen(b) {
+		if b.Unchosen {
 			e.Unchosen = append(e.Unchosen, b.Name)
 		}
 		if b.Uncollected {

@@ -129,7 +129,7 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 		defer func() { warnDenied(ctx, s, paths...) }()
 		for _, text := range args {
 			rule, err := s.API.DenyRuleFor(ctx, text)
-			if err == nil { // a peer before release 0.4 cannot return the rule, so the path gets no warning
+			if err == nil {
 				paths = append(paths, rule)
 			}
 			switch {

@@ -17,8 +17,9 @@ import (
 
 func namesHistoryCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "history [NAME]",
-		Short: "List the changes, or the versions of a name, latest first",
+		Use:        "history [NAME]",
+		SuggestFor: []string{"log"},
+		Short:      "List the changes, or the versions of a name, latest first",
 	}
 	versions := cmd.Flags().Bool("versions", false, "list the versions that the name keeps")
 	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -30,15 +31,6 @@ func namesHistoryCommand(g *cli.Globals) *cobra.Command {
 		}
 		return listVersions(ctx, s, args)
 	})
-}
-
-// namesLogCommand returns the hidden alias of "history --versions".
-func namesLogCommand(g *cli.Globals) *cobra.Command {
-	return g.ReadCommand(&cobra.Command{
-		Use:    "log NAME",
-		Short:  "List the versions of a name, latest first",
-		Hidden: true,
-	}, listVersions)
 }
 
 func listChanges(ctx context.Context, s *cli.Session, args []string) error {

@@ -22,7 +22,7 @@ func namesCommand(g *cli.Globals) *cobra.Command {
 		Short: "Manage the names of published content",
 		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may " +
 			"also be one of its host names, or its IPNS name.",
-	}, namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g), namesSetCommand(g),
+	}, namesRollbackCommand(g), namesRenameCommand(g), namesSetCommand(g),
 		namesCheckCommand(g), namesShareCommand(g), namesUnshareCommand(g), namesGiveCommand(g),
 		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g),
 		namesExportCommand(g))

@@ -18,7 +18,7 @@ func TestRenewal(t *testing.T) {
 				t.Errorf("%s: unexpected %s", arg, r.URL.Path)
 			}
 			w.WriteHeader(http.StatusTooManyRequests)
-			fmt.Fprint(w, `{"code":429,"message":"renewed too often"}`)
+			fmt.Fprint(w, `{"code":429,"message":"renewed too often","error_code":"renewal_limit"}`)
 		}, "certs", "renew", arg)
 		if code != want || strings.Contains(stderr, "too often") != (want == cli.ExitFailed) {
 			t.Errorf("%s: exit code %d, %q, want %d", arg, code, stderr, want)

@@ -144,10 +144,7 @@ func (o *outline) compare(reply api.NameBlocks, getLinks linksFunc) (err error) 
 			return errNoBase
 		}
 	}
-	// A peer of release 0.4 returns a list of all blocks instead of their links.
-	for _, c := range append(reply.Blocks, base) {
-		o.markIfShared(c)
-	}
+	o.markIfShared(base)
 	return nil
 }
 

@@ -119,8 +119,8 @@ func (o *publishOptions) sendChanges(ctx context.Context, s *cli.Session, site *
 }
 
 // needsAllFiles reports whether a full upload may succeed after an upload of only the changes has
-// failed. That is so if the peer runs a release before 0.4, or the earlier version is gone or has
-// lost its blocks.
+// failed. That is so if the peer refuses the changes, or the earlier version is gone or has lost
+// its blocks.
 func needsAllFiles(err error) bool {
 	reply, ok := errors.AsType[*client.Error](err)
 	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusConflict,
