@@ -1,7 +1,7 @@
 package api
 
 // FormatChanges is the value of the parameter format of POST /add for a CAR file that leaves out
-// blocks of the pin in the parameter base. Releases before 0.4 refuse it.
+// blocks of the pin in the parameter base.
 const FormatChanges = "car-changes"
 
 // NameBlocks lists blocks of a name's version. An upload with that base can leave them out.

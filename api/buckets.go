@@ -17,7 +17,7 @@ type Bucket struct {
 	Account    string    `json:"account"` // the ID of its owner
 	Created    time.Time `json:"created"`
 	Versioning string    `json:"versioning,omitempty"` // Enabled or Suspended
-	// Kind is Private or OnIPFS. Release 0.3 omits it, and has only buckets on IPFS.
+	// Kind is Private or OnIPFS.
 	Kind string `json:"kind,omitempty"`
 	// Unchosen marks a bucket that is on IPFS because nobody has chosen its kind.
 	Unchosen bool `json:"unchosen,omitempty"`
@@ -26,7 +26,7 @@ type Bucket struct {
 	// Uncollected marks a private bucket whose old blocks the gateway serves until all members have
 	// collected garbage.
 	Uncollected bool `json:"uncollected,omitempty"`
-	// Readers lists who can read the objects, and always includes the owner. Release 0.4 omits it.
+	// Readers lists who can read the objects, and always includes the owner.
 	Readers []Readers `json:"readers,omitempty"`
 	// Copies is the bucket's own number of copies; nil: the cluster's default.
 	Copies *CopyRange `json:"copies,omitempty"`

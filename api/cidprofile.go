@@ -10,7 +10,6 @@ const (
 	CIDProfile2025 = "unixfs-v1-2025"
 )
 
-// FormatProfile is the value of the parameter format of POST /add for files and folders that need
-// their [ParamCIDProfile]. Releases before 0.8 ignore that parameter, but they refuse this format
-// before they store anything.
+// FormatProfile is a value of the parameter format of POST /add. It means unixfs, and requires
+// [ParamCIDProfile].
 const FormatProfile = "unixfs-profile"

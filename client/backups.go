@@ -59,12 +59,10 @@ type RestoreOptions struct {
 }
 
 // Restore restores a file of Backup, which holds no content, or imports a state export of IPFS
-// Cluster. A peer of a release before 0.4 refuses DryRun and Only with the status 404, and one
-// before 0.7 refuses Only.Missing.
+// Cluster.
 func (c *Client) Restore(ctx context.Context, file io.Reader,
 	o RestoreOptions) (api.Restored, error) {
-	// Releases before 0.4 ignore unknown parameters and would restore everything. They do not have
-	// these routes.
+	// Each narrower restore has its own route, so a peer that ignores the options restores nothing.
 	pattern := "POST /restore"
 	switch {
 	case o.Only.Missing:

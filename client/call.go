@@ -38,11 +38,9 @@ func CodeOf(err error) api.ErrorCode {
 	return ""
 }
 
-// withCode returns e, after giving it a code if the response to a request for path has named none.
-func (e *Error) withCode(path string) *Error {
-	if e.Code == "" {
-		e.Code = cmp.Or(codeByText(path, e), api.CodeOfStatus(e.Status))
-	}
+// withCode returns e, after giving it the code of its status if the response has named none.
+func (e *Error) withCode() *Error {
+	e.Code = cmp.Or(e.Code, api.CodeOfStatus(e.Status))
 	return e
 }
 
@@ -190,7 +188,7 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	if other != nil {
 		fault.Message, fault.notAPI = other.Error(), true
 	}
-	return nil, fault.withCode(r.path)
+	return nil, fault.withCode()
 }
 
 // open sends a request and returns the body of the response. If the response fails midway, the body

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/url"
 	"strings"
@@ -108,31 +107,13 @@ func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reade
 // Add uploads and pins files and directories. The options are the query parameters of POST /add.
 // It calls sent, which may be nil, with the size of each part that it has sent, and f for each
 // added file and directory. When it returns nil, the roots are pinned.
-//
-// With the option [api.ParamCIDProfile], a peer that knows no profiles stores nothing, and the
-// error is [ErrNoCIDProfiles].
 func (c *Client) Add(ctx context.Context, content files.Directory, options url.Values,
 	sent func(int), f func(clusterapi.AddedOutput) error) error {
 	form := files.NewMultiFileReader(content, true, false)
 	r := route("POST /add").params(options).withBody(&countingReader{form, sent})
 	r.header.Set("Content-Type", "multipart/form-data; boundary="+form.Boundary())
-	if !options.Has(api.ParamCIDProfile) {
-		return stream(ctx, c, r, f)
-	}
-	if format := options.Get("format"); format != "" && format != "unixfs" &&
-		format != api.FormatProfile {
-		return fmt.Errorf("a CID profile does not apply to format=%s; leave one of them out", format)
-	}
-	err := stream(ctx, c, r.param("format", api.FormatProfile), f)
-	if refusesFormat(err) {
-		return ErrNoCIDProfiles
-	}
-	return err
+	return stream(ctx, c, r, f)
 }
-
-// ErrNoCIDProfiles means that an upload with a CID profile has reached a peer of an older release.
-var ErrNoCIDProfiles = errors.New("the peer runs a release without CID profiles, and has stored " +
-	"nothing; upgrade all peers, or leave the profile out")
 
 // countingReader reports the size of each read to a callback.
 type countingReader struct {

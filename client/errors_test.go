@@ -21,13 +21,7 @@ func TestErrorCodes(t *testing.T) {
 		{418, `{"code":418,"message":"new","error_code":"of_a_later_release"}`, "of_a_later_release"},
 		{504, "<h1>Gateway Timeout</h1>", api.CodeTimeout},
 		{400, `{"Message":"from kubo","Code":1,"Type":"error"}`, api.CodeInvalid},
-		// Release 0.4:
-		{404, `{"code":404,"message":"not found"}`, api.CodeUnknownRoute},
-		{404, `{"code":404,"message":"pin not found"}`, api.CodeNotFound},
-		{503, `{"message":"pin: the cluster has no leader"}`, api.CodeNoLeader},
-		{503, `{"message":"this peer cannot check the credential now: the cluster has no leader"}`,
-			api.CodeCredentialUnchecked},
-		{507, `{"message":"over quota: ann has 2 of 2 pins"}`, api.CodeOverQuota},
+		{503, `{"message":"pin: the cluster has no leader"}`, api.CodeUnavailable},
 	} {
 		err := failure(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(c.status)

@@ -37,7 +37,7 @@ func (c *Client) NameBlocks(ctx context.Context, address string) (api.NameBlocks
 }
 
 // NameLinks lists the links of the blocks at some positions in a name's current version, see
-// api.RootPosition. A peer of release 0.4 returns the result of NameBlocks instead.
+// api.RootPosition.
 func (c *Client) NameLinks(ctx context.Context, address string,
 	positions []string) (api.NameBlocks, error) {
 	return call[api.NameBlocks](ctx, c,

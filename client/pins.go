@@ -37,8 +37,7 @@ func (c *Client) Unpin(ctx context.Context, name string) (clusterapi.Pin, error)
 }
 
 // UnpinOwn removes the caller's claim on a CID, and never another one. It is safe to repeat, and
-// fails with the status 404 if there is no such claim. A peer of a release before 0.7 removes
-// nothing, and also sends 404, but with [api.CodeUnknownRoute].
+// fails with the status 404 if there is no such claim.
 func (c *Client) UnpinOwn(ctx context.Context, cid string) (clusterapi.Pin, error) {
 	return call[clusterapi.Pin](ctx, c, route("DELETE /pins/{}/claims/own", cid))
 }

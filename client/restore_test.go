@@ -9,13 +9,13 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// A peer of an earlier release ignores the newer options, so they must not reach its route.
-func TestRestoreOnAnEarlierRelease(t *testing.T) {
-	earlier := http.NewServeMux()
-	earlier.HandleFunc("POST /restore", func(_ http.ResponseWriter, r *http.Request) {
+// A dry run or a partial restore never reaches the route that can restore everything.
+func TestNarrowRestoresHaveOwnRoutes(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /restore", func(_ http.ResponseWriter, r *http.Request) {
 		t.Errorf("%s has restored everything", r.URL)
 	})
-	server := httptest.NewServer(earlier)
+	server := httptest.NewServer(mux)
 	defer server.Close()
 	c, err := New(Options{URL: server.URL})
 	if err != nil {

@@ -113,7 +113,7 @@ func trailerError(resp *http.Response) error {
 	if status, err := strconv.Atoi(resp.Trailer.Get(streamStatus)); err == nil {
 		late := &Error{Status: status, Message: resp.Trailer.Get(streamError),
 			Code: api.ErrorCode(resp.Trailer.Get(streamCode))}
-		return late.withCode("")
+		return late.withCode()
 	}
 	var faults []error
 	for _, text := range resp.Trailer.Values(streamError) {

@@ -23,7 +23,7 @@ paths:
         docs/reference/cids.md explains the profiles.
       parameters:
         - { name: cid-profile, in: query, description: "The profile of IPIP-499 that decides the CIDs.", schema: { type: string, enum: [unixfs-v1-2025, unixfs-v0-2015, legacy-cid-v0] } }
-        - { name: format, in: query, description: "`unixfs-profile` needs `cid-profile`, and makes a peer that knows no profiles refuse the upload.", schema: { type: string, enum: [unixfs, unixfs-profile, car, car-changes] } }
+        - { name: format, in: query, description: "`unixfs-profile` means `unixfs`, and needs `cid-profile`.", schema: { type: string, enum: [unixfs, unixfs-profile, car, car-changes] } }
       requestBody:
         required: true
         content:

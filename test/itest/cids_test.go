@@ -1,21 +1,16 @@
 package itest
 
 import (
-	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/files"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/releases"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -102,7 +97,7 @@ func (s *cidStory) ownWays(p *Peer) map[string]string {
 func TestOwnCIDsIgnoreImportSettings(t *testing.T) {
 	t.Parallel()
 	s := newCIDStory(t, StartRelease(t, releases.Previous))
-	p, old := s.Peers[0], s.Peers[1]
+	p := s.Peers[0]
 	want := s.ownWays(p)
 	s.must(p.RPC("config", "Import", `{"UnixFSHAMTDirectorySizeThreshold":"200B",`+
 		`"UnixFSHAMTDirectoryMaxFanout":8,"UnixFSHAMTDirectorySizeEstimation":"block",`+
@@ -118,7 +113,6 @@ func TestOwnCIDsIgnoreImportSettings(t *testing.T) {
 	if got := s.ownWays(p); !maps.Equal(got, want) {
 		t.Errorf("got the CIDs %v, want %v", got, want)
 	}
-	s.oldPeerRefusesProfiles(p, old)
 
 	s.must(p.RPC("config", "Import", "{}", "json=true"))
 	s.giveLead(p)
@@ -135,46 +129,6 @@ func TestOwnCIDsIgnoreImportSettings(t *testing.T) {
 	for _, root := range []string{leaked, want["publish"]} {
 		s.must(p.Fetch(fmt.Sprintf("/ipfs/%s/wide/%0255d", root, 7)))
 	}
-}
-
-// oldPeerRefusesProfiles checks that each upload with a profile either follows it or stores
-// nothing, in a cluster of two releases.
-func (s *cidStory) oldPeerRefusesProfiles(upgraded, old *Peer) {
-	const flag = "--cid-profile=" + api.CIDProfile2025
-	testkit.WriteTree(s.t, s.user.dir, map[string][]byte{"new": make([]byte, 8<<20)})
-	before, err := old.Allocations()
-	s.must(nil, err)
-	s.user.expect(1, "without CID profiles", "add", flag, "--api", old.API, "new")
-	s.user.expect(1, "without CID profiles", "publish", flag, "--api", old.API, "new")
-	peer, err := client.New(client.Options{URL: old.API})
-	s.must(nil, err)
-	err = peer.Add(s.t.Context(),
-		files.NewMapDirectory(map[string]files.Node{"f": files.NewBytesFile([]byte("refused"))}),
-		url.Values{api.ParamCIDProfile: {api.CIDProfile2025}}, nil,
-		func(clusterapi.AddedOutput) error { return nil })
-	if !errors.Is(err, client.ErrNoCIDProfiles) {
-		s.t.Errorf("the Go client: %v", err)
-	}
-	if after, err := old.Allocations(); len(after) != len(before) {
-		s.t.Errorf("%d pins before the refused uploads, and then %d, %v", len(before), len(after), err)
-	}
-	want := s.on(upgraded, "add -q new "+flag)
-	// Only the changes are sent, as blocks. Every release takes those.
-	s.on(upgraded, "publish --name=changes other/f")
-	if got := s.user.publishName(flag, "--api", old.API, "--name=changes", "new"); want !=
-		got.Current().Cid {
-		s.t.Errorf("changes through the old peer: %s, want %s", got.Current().Cid, want)
-	}
-	balancer, refused := StartBalancer(s.t, []string{old.API, upgraded.API}), 0
-	for range 4 {
-		out := s.user.run("", "add", "-q", flag, "--api", balancer, "new")
-		if strings.Contains(out.stderr, "without CID profiles") {
-			refused++
-		} else if strings.TrimSpace(out.stdout) != want {
-			s.t.Errorf("through the balancer: %+v, want %s", out, want)
-		}
-	}
-	s.t.Logf("%d of 4 uploads through the balancer were refused", refused)
 }
 
 // With a profile, add and publish give the CIDs of kubo's add under that profile.

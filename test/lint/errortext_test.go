@@ -13,13 +13,10 @@ import (
 )
 
 // No code branches on the text of an error, because a better wording would change its behaviour.
-// There are two exceptions. A file compat.go may match the sentences of earlier releases. A comment
-// "Foreign text of OWNER: reason" allows a function or a statement to match another program's.
+// A comment "Foreign text of OWNER: reason" allows a function or a statement to match the text of
+// another program.
 func TestNoBranchOnErrorText(t *testing.T) {
 	eachSource(t, func(path string, s source) {
-		if filepath.Base(path) == "compat.go" {
-			return
-		}
 		for _, line := range s.textBranches() {
 			t.Errorf("%s:%d branches on the text of an error; give the error a code or a type, or "+
 				`add a comment "Foreign text of OWNER: reason"`, path, line)
