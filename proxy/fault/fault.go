@@ -37,8 +37,7 @@ const (
 	StreamCode   = "X-Stream-Code"
 )
 
-// ErrUnknownRoute is the error for a path that the REST API does not have. The command line of
-// release 0.4 recognizes it by its text.
+// ErrUnknownRoute is the error for a path that the REST API does not have.
 var ErrUnknownRoute = httperr.WithCode(api.CodeUnknownRoute,
 	Errorf(http.StatusNotFound, "not found"))
 

@@ -1,7 +1,6 @@
 package fault
 
 import (
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -70,23 +69,21 @@ func CheckNames(r *http.Request, known []string) error {
 	return nil
 }
 
-// WarningHeader is the response header that names an ignored part of a request.
-const WarningHeader = "X-Underlay-Warning"
-
-// WarnOfNames adds a [WarningHeader] for each of the first few unknown parameters. A known name
-// that ends with a hyphen is a prefix.
-func WarnOfNames(w http.ResponseWriter, r *http.Request, known ...string) {
-	const maxWarnings, maxName = 5, 40 // proxies refuse large headers
-	unknown := slices.DeleteFunc(slices.Sorted(maps.Keys(r.URL.Query())), func(name string) bool {
+// RefuseUnknown refuses every parameter that is not known. A known name that ends with a hyphen is
+// a prefix. It is stricter than [CheckNames], for APIs whose stock clients send only known names.
+func RefuseUnknown(r *http.Request, known ...string) error {
+	const maxName = 40
+	for _, name := range slices.Sorted(maps.Keys(r.URL.Query())) {
 		prefix := name[:strings.IndexByte(name, '-')+1]
-		return slices.Contains(known, name) || slices.Contains(known, prefix)
-	})
-	for _, name := range unknown[:min(len(unknown), maxWarnings)] {
-		name = name[:min(len(name), maxName)]
-		text := fmt.Sprintf("unknown parameter %+q is ignored", name)
-		if meant := human.Closest(name, known); meant != "" {
-			text += "; did you mean " + meant + "?"
+		if slices.Contains(known, name) || slices.Contains(known, prefix) {
+			continue
 		}
-		w.Header().Add(WarningHeader, text)
+		name = name[:min(len(name), maxName)]
+		advice := "leave it out"
+		if meant := human.Closest(name, known); meant != "" {
+			advice = "did you mean " + meant + "?"
+		}
+		return Errorf(http.StatusBadRequest, "unknown parameter %q: %s", name, advice)
 	}
+	return nil
 }

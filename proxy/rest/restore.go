@@ -41,8 +41,7 @@ func (h *handlers) restore(r *http.Request) (any, error) {
 	return h.restoreBody(r, how)
 }
 
-// restorePlan is restore with dry-run=true. Earlier releases ignore that parameter, and have no
-// such route.
+// restorePlan is restore with dry-run=true.
 func (h *handlers) restorePlan(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
@@ -52,8 +51,7 @@ func (h *handlers) restorePlan(r *http.Request) (any, error) {
 	return h.restoreBody(r, how)
 }
 
-// restorePart is restore for one name, bucket or pin. Earlier releases ignore these parameters, and
-// have no such route.
+// restorePart is restore for one name, bucket or pin.
 func (h *handlers) restorePart(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
