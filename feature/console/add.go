@@ -122,10 +122,6 @@ func (pg *addPages) add(c *call) error {
 
 // addOptions converts the form to options of the REST API.
 func addOptions(c *call) (url.Values, error) {
-	// Forms of release 0.1 call this field "replication".
-	if !c.form.Has("copies") {
-		c.form.Set("copies", c.field("replication"))
-	}
 	low, high, err := parseCopies(c.field("copies"))
 	if err != nil {
 		return nil, err

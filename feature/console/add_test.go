@@ -130,7 +130,7 @@ func TestAdd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := &fake{}
 			kind, body := form(
-				append([]sent{{field: "name", content: "<my> pin"}, {field: "replication", content: "2"},
+				append([]sent{{field: "name", content: "<my> pin"}, {field: "copies", content: "2"},
 					{field: "version", content: "1"}}, c.parts...)...)
 			w := post(newConsole(t, f), "/ui/add", kind, body)
 			if w.Code != http.StatusOK || !slices.Equal(f.adder.added, c.want) {
@@ -170,8 +170,8 @@ func TestAddRefuses(t *testing.T) {
 			{field: "file", name: "%zz", content: "x"}},
 		"a name that is not UTF-8": {{field: "encoded", content: "1"}, version,
 			{field: "file", name: "%ff", content: "x"}},
-		"copies: not a number": {version, {field: "replication", content: "many"}, file},
-		"negative copies":      {version, {field: "replication", content: "-2"}, file},
+		"copies: not a number": {version, {field: "copies", content: "many"}, file},
+		"negative copies":      {version, {field: "copies", content: "-2"}, file},
 		"unknown CID version":  {{field: "version", content: "7"}, file},
 		"a long field":         {version, {field: "name", content: strings.Repeat("x", 1<<17)}, file},
 	} {

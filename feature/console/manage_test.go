@@ -52,9 +52,7 @@ func TestFiltersCombine(t *testing.T) {
 	f.all[2].Metadata = map[string]string{"project": "b", "k": "v"}
 	c := newConsole(t, &fake{pins: f})
 	for query, want := range map[string]int{
-		"project=a&meta=k=v": 1, "project=a&meta=project": 2, "project=a&meta=project=a": 2,
-		"project=a&meta=project=b": 0, "q=even&cid=" + f.all[2].Cid.String(): 1,
-		"q=odd&cid=" + f.all[2].Cid.String(): 0,
+		"project=a": 2, "project=a&q=k=v": 1, "project=a&q=project=b": 0, "q=k=v&name=odd": 0,
 	} {
 		listed, _ := walk(t, c, "/ui/pins?"+query, "later")
 		f.asked = nil
@@ -63,6 +61,22 @@ func TestFiltersCombine(t *testing.T) {
 		removed := strings.Count(strings.Join(f.asked, "; "), "remove ")
 		if len(listed) != want || removed != want {
 			t.Errorf("%s lists %d pins and removes %d, want %d", query, len(listed), removed, want)
+		}
+	}
+}
+
+// A search with an unsupported filter selects nothing, and not everything.
+func TestUnsupportedFilters(t *testing.T) {
+	f := somePins(3)
+	c := newConsole(t, &fake{pins: f})
+	for _, search := range []string{"/ui/pins?meta=k=v", "/ui/pins?cid=" + f.all[0].Cid.String()} {
+		if w := get(c, search); w.Code != 400 || !strings.Contains(w.Body.String(), "KEY=VALUE") {
+			t.Errorf("%s: %d %s", search, w.Code, w.Body)
+		}
+		w := postForm(c, "/ui/pins/selected", url.Values{"do": {"remove"}, "all": {"1"},
+			"search": {search}})
+		if w.Code != 400 || len(f.asked) > 0 {
+			t.Errorf("%s: the removal returns %d, and did %q", search, w.Code, f.asked)
 		}
 	}
 }

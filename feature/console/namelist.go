@@ -28,7 +28,7 @@ type nameRow struct {
 // addNames adds the matching published names to the first page of the content list. For a text
 // search, it also adds the matching files inside folders.
 func (pg *listPages) addNames(c *call, d *pinsData, all []api.Name) {
-	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
+	if d.After+d.Before+d.Project+d.Name != "" {
 		return
 	}
 	words := newMatcher(d.Text)

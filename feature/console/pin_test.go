@@ -37,7 +37,7 @@ func TestPinsAreShownAsText(t *testing.T) {
 	}
 }
 
-// A form changes only the options that it contains. The next page confirms the change.
+// The next page confirms each change of a pin.
 func TestPinIsChanged(t *testing.T) {
 	f := somePins(1)
 	c := newConsole(t, &fake{pins: f})
@@ -53,11 +53,6 @@ func TestPinIsChanged(t *testing.T) {
 				"value": {"b", "", ""}},
 			path, path + "?done=changed", "repin " + id + ` "new & old" -1--1 [` + peerID +
 				"] 2099-01-31 12:00:00 map[a:b third:]",
-		},
-		"the form of an earlier release": {
-			url.Values{"revision": {"1"}, "name": {"new"}, "min": {"1"}, "max": {"2"}},
-			path, path + "?done=changed", "repin " + id +
-				` "new" 1-2 [] 0001-01-01 00:00:00 map[third:0]`,
 		},
 		"recover": {nil, path + "/recover", path + "?done=recovered", "recover " + id},
 		"unpin": {url.Values{"revision": {"1"}}, path + "/unpin", "/ui/pins?done=remove&undo=removal1",
@@ -91,8 +86,10 @@ func TestPinIsNotChanged(t *testing.T) {
 	id := f.all[0].Cid
 	path := "/ui/pins/" + id.String()
 	form := func(name, value string) url.Values {
-		v := url.Values{"revision": {"1"}, "name": {"typed"}, "min": {"1"}, "max": {"2"}, "expires": {""}}
-		v.Set(name, value)
+		v := url.Values{"revision": {"1"}, "name": {"typed"}, "copies": {"1-2"}, "key": {""}}
+		if v.Set(name, value); value == "" {
+			v.Del(name)
+		}
 		return v
 	}
 	for what, sent := range map[string]struct {
@@ -101,9 +98,11 @@ func TestPinIsNotChanged(t *testing.T) {
 		status int
 		says   string
 	}{
-		"replication": {form("min", "3"), nil, 400, "replication-min 3 is larger than " +
+		"replication": {form("copies", "3-2"), nil, 400, "replication-min 3 is larger than " +
 			"replication-max 2"},
-		"not a number":        {form("max", "many"), nil, 400, "is not a number of copies"},
+		"no copies":           {form("copies", ""), nil, 400, "reload the page"},
+		"no labels":           {form("key", ""), nil, 400, "reload the page"},
+		"not a number":        {form("copies", "many"), nil, 400, "is not a number of copies"},
 		"a time in the past":  {form("expires", "2001-01-31T12:00"), nil, 400, "is in the past"},
 		"not a time":          {form("expires", "soon"), nil, 400, "must be a time such as"},
 		"not a peer":          {form("peer", "nobody"), nil, 400, "peer ID"},

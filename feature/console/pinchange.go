@@ -51,16 +51,6 @@ func changeOf(pin clusterapi.Pin, form url.Values) pinChange {
 			f.Labels[key] = form["value"][i]
 		}
 	}
-	// Forms of release 0.1 send the number of copies as "min" and "max", and send no metadata.
-	if !form.Has("copies") {
-		f.Copies = field("min")
-		if f.Copies != field("max") {
-			f.Copies += "-" + field("max")
-		}
-	}
-	if !form.Has("key") {
-		f.Labels = pin.Metadata
-	}
 	return f
 }
 
@@ -91,6 +81,10 @@ func (c pinChange) apply(o clusterapi.PinOptions, now time.Time) (clusterapi.Pin
 
 // changePin changes the options of a pin.
 func (pg *pinPages) changePin(c *call, pin pinWithRevision) error {
+	// A missing field would reset the copies, or remove all labels.
+	if !c.form.Has("copies") || !c.form.Has("key") {
+		return badRequest("the form lacks the copies or the labels; reload the page")
+	}
 	o, err := changeOf(pin.Pin, c.form).apply(pin.PinOptions, c.clock.Now())
 	if err != nil {
 		return err

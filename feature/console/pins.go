@@ -64,7 +64,11 @@ func (d pinsData) Live() bool { return d.Fault == "" && !d.needsSort() && d.Page
 
 // pinsPage shows the list of content, or the page of a pin if the search text is its CID.
 func (pg *listPages) pinsPage(c *call) error {
-	d := pinsData{pinSearch: readSearch(c.r.URL.Query()), Done: noticeOf(c.r)}
+	search, err := readSearch(c.r.URL.Query())
+	if err != nil {
+		return err
+	}
+	d := pinsData{pinSearch: search, Done: noticeOf(c.r)}
 	if named, ok := findCID(d.Text); ok && d.After == "" {
 		pin, err := pg.pins.findPin(c, named)
 		if err == nil {

@@ -57,11 +57,11 @@ func TestPinsArePaged(t *testing.T) {
 	}
 	c := newConsole(t, &fake{pins: f})
 	for query, want := range map[string]int{
-		"": 1234, "?name=even": 617, "?meta=third=1": 411, "?meta=third%3D1&name=odd": 206,
-		"?meta=third": 1234, "?state=held": 534,
+		"": 1234, "?name=even": 617, "?q=third=1": 411, "?q=third%3D1&name=odd": 206,
+		"?q=third": 1234, "?state=held": 534,
 		"?state=unfinished": 700, "?state=error": 350, "?state=waiting&name=even": 350,
 		"?state=fetching": 0, "?state=error&name=even": 0,
-		"?state=error&meta=third=2": 116, "?name=nobody": 0, "?state=held&name=odd+12": 17,
+		"?state=error&q=third=2": 116, "?name=nobody": 0, "?state=held&name=odd+12": 17,
 	} {
 		forward, last := walk(t, c, "/ui/pins"+query, "later")
 		back, _ := walk(t, c, last, "earlier")
@@ -123,7 +123,7 @@ func TestFindByCID(t *testing.T) {
 	other := merkledag.NewRawNode([]byte("not pinned")).Cid().String()
 	for query, status := range map[string]int{
 		"after=%3F": 400, "before=%3F": 400,
-		"state=error&after=%3F": 400, "state=nonsense": 400, "meta=%3Dvalue": 400,
+		"state=error&after=%3F": 400, "state=nonsense": 400,
 	} {
 		w := get(c, "/ui/pins?"+query)
 		if w.Code != status || !strings.Contains(w.Body.String(),
@@ -131,8 +131,8 @@ func TestFindByCID(t *testing.T) {
 			t.Errorf("%s: %d %s", query, w.Code, w.Body)
 		}
 	}
-	for query, says := range map[string]string{"cid=nonsense": "No matching content",
-		"q=" + url.QueryEscape(script): "No matching content", "cid=" + other: "is not pinned",
+	for query, says := range map[string]string{"q=nonsense": "No matching content",
+		"q=" + url.QueryEscape(script): "No matching content", "q=" + other: "is not pinned",
 		"q=/ipns/example.com": "No matching content"} {
 		if page := get(c, "/ui/pins?"+query).Body.String(); !strings.Contains(page, says) ||
 			strings.Contains(page, "<script src=//") {

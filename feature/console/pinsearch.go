@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"net/url"
 	"strings"
 
@@ -20,9 +19,7 @@ type pinSearch struct {
 	Project string
 	State   string // the state to filter by: a Value from pinFilters
 	Sort    string // the sort order: a Value from pinSorts
-	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) are filters that links from release 0.1 use.
-	// The card of a mirror uses Name too.
-	CID, Name, Meta string
+	Name    string // a prefix of the name, with which the card of a mirror selects its pieces
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
@@ -49,7 +46,7 @@ type pinFilter struct {
 }
 
 // heldFilter is the value of the filter "Held", which selects pins that no reachable holder
-// still has to fetch. Links from release 0.1 use this value, so it must not change.
+// still has to fetch.
 const heldFilter = "held"
 
 func pinFilters() []pinFilter {
@@ -65,22 +62,22 @@ func pinFilters() []pinFilter {
 	}
 }
 
-func readSearch(q url.Values) pinSearch {
-	s := pinSearch{
+// readSearch decodes a search. It refuses the filters cid and meta, because an action on all
+// results would otherwise reach the pins that they exclude.
+func readSearch(q url.Values) (pinSearch, error) {
+	if q.Has("cid") || q.Has("meta") {
+		return pinSearch{}, badRequest("the list has no filters cid and meta; search for the CID, or " +
+			"for KEY=VALUE")
+	}
+	return pinSearch{
 		Text: strings.TrimSpace(q.Get("q")), Project: q.Get("project"), State: q.Get("state"),
-		Sort: q.Get("sort"), CID: strings.TrimSpace(q.Get("cid")), Name: q.Get("name"),
-		Meta: strings.TrimSpace(q.Get("meta")), After: q.Get("after"), Before: q.Get("before"),
-	}
-	if s.Text == "" {
-		s.Text = s.CID
-		s.CID = ""
-	}
-	return s
+		Sort: q.Get("sort"), Name: q.Get("name"), After: q.Get("after"), Before: q.Get("before"),
+	}, nil
 }
 
 // HasCriteria reports whether the user has entered a search text or chosen a filter.
 func (s pinSearch) HasCriteria() bool {
-	return s.Text+s.Project+s.State+s.CID+s.Name+s.Meta != ""
+	return s.Text+s.Project+s.State+s.Name != ""
 }
 
 // needsSort reports whether the console has to collect and sort all matches for the first page.
@@ -94,14 +91,9 @@ func (s pinSearch) needsSort() bool {
 // query converts a search to a query of the pinset, and a filter on the state of the pins.
 func (s pinSearch) query() (pins.Query, pinFilter, error) {
 	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.predicate()}
-	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {
-		q.Meta[key] = value
-	} else if s.Meta != "" {
-		return q, pinFilter{}, badRequest("%q has no key before the equals sign", s.Meta)
-	}
 	if s.Project != "" {
 		// Put the project into the query, so that the scan uses the metadata index.
-		q.Meta[projectKey] = cmp.Or(q.Meta[projectKey], s.Project)
+		q.Meta[projectKey] = s.Project
 	}
 	for _, f := range pinFilters() {
 		if f.Value == s.State {
@@ -111,12 +103,12 @@ func (s pinSearch) query() (pins.Query, pinFilter, error) {
 	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
-// predicate returns a function that reports whether a pin matches the search's project, text and
-// CID, and is not excluded by s.hides.
+// predicate returns a function that reports whether a pin matches the search's project and text,
+// and is not excluded by s.hides.
 func (s pinSearch) predicate() func(clusterapi.Pin) bool {
-	hasText, hasCID := pinMatcher(s.Text), pinMatcher(s.CID)
+	hasText := pinMatcher(s.Text)
 	return func(p clusterapi.Pin) bool {
-		return (s.Project == "" || p.Metadata[projectKey] == s.Project) && hasText(p) && hasCID(p) &&
+		return (s.Project == "" || p.Metadata[projectKey] == s.Project) && hasText(p) &&
 			(s.hides == nil || !s.hides(p))
 	}
 }
@@ -163,7 +155,7 @@ func (s pinSearch) url() string {
 	q := make(url.Values)
 	for key, value := range map[string]string{
 		"q": s.Text, "project": s.Project, "state": s.State, "sort": s.Sort,
-		"cid": s.CID, "name": s.Name, "meta": s.Meta, "after": s.After, "before": s.Before,
+		"name": s.Name, "after": s.After, "before": s.Before,
 	} {
 		if value != "" {
 			q.Set(key, value)

@@ -68,7 +68,9 @@ func (pg *listPages) changeSelected(c *call) error {
 // readSelection returns the pins that the form selects.
 func (pg *listPages) readSelection(c *call) (s selection, err error) {
 	search, err := url.ParseQuery(strings.TrimPrefix(c.form.Get("search"), pinsRoot+"?"))
-	s.search = readSearch(search)
+	if err == nil {
+		s.search, err = readSearch(search)
+	}
 	if err != nil {
 		return s, badRequest("the form has an invalid search: %w", err)
 	}
@@ -101,7 +103,7 @@ func (pg *listPages) readSelection(c *call) (s selection, err error) {
 
 // WholeProject reports whether the search has a project and no other filter.
 func (s pinSearch) WholeProject() bool {
-	return s.Project != "" && s.Text+s.State+s.CID+s.Name+s.Meta == ""
+	return s.Project != "" && s.Text+s.State+s.Name == ""
 }
 
 // title describes this search in a few words. If the user removes all its results, the list of

@@ -68,7 +68,7 @@ func (c *Cluster) renameInConsole(p *Peer, cid string) {
 		}
 		return []string{string(found[1])}
 	}
-	c.postForm(p, "/ui/pins/"+cid, url.Values{"name": {"edited"},
+	c.postForm(p, "/ui/pins/"+cid, url.Values{"name": {"edited"}, "key": {""},
 		"revision": field(`name="revision" value="(\d+)"`),
 		"copies":   field(`name="copies">.*?<option value="([^"]*)" selected`)})
 }

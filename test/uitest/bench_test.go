@@ -51,7 +51,7 @@ func BenchmarkConsole(b *testing.B) {
 	for _, page := range []struct{ name, path string }{
 		{"Overview", ""}, {"Pins, first page", "pins"},
 		{"Pins, page in the middle", "pins?after=" + middle(b, peer, cids[pins/2])},
-		{"Pins, by name", "pins?name=pin+5"}, {"Pins, by metadata", "pins?meta=batch%3D500"},
+		{"Pins, by name", "pins?name=pin+5"}, {"Pins, by metadata", "pins?q=batch%3D500"},
 		{"Pins in error, of which there are none", "pins?state=error"},
 		{"one pin", "pins/" + cids[pins/2]},
 	} {

@@ -33,7 +33,7 @@ func browsesLongList(b *browser.Tab, c *itest.Cluster) {
 	t.Run("by HTTP", func(t *testing.T) { pagesThrough(t, page) })
 	t.Run("by the browser", func(t *testing.T) { pagesByLinks(b.In(t), page) })
 	pageCheck{"pins", page, "Next"}.check(b)
-	pageCheck{"pins-found", page + "?name=pin+00000&meta=hundred%3D0", "9 found"}.check(b)
+	pageCheck{"pins-found", page + "?name=pin+00000&q=hundred%3D0", "9 found"}.check(b)
 	pageCheck{"pins-missing", page + "?q=" + itest.InlineCID("not pinned"), "is not pinned"}.check(b)
 	for _, query := range []string{"?sort=name", "?sort=size"} {
 		if n := strings.Count(fetchPage(t, page+query), `id="pin-`); n != 50 {
