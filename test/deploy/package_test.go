@@ -37,7 +37,7 @@ func contents(t *testing.T, kind string) []string {
 		"/usr/lib/systemd/system/underlay-backup.service",
 		"/usr/lib/systemd/system/underlay-backup.timer", "/usr/lib/systemd/system/underlay.service",
 		"/usr/lib/underlay/aws-boot", "/usr/lib/underlay/aws-report", "/usr/lib/underlay/aws-volume",
-		"/usr/lib/underlay/backup", "/usr/share/doc/underlay/CHANGELOG.md",
+		"/usr/share/doc/underlay/CHANGELOG.md",
 		"/usr/share/doc/underlay/LICENSE-APACHE", "/usr/share/doc/underlay/LICENSE-MIT",
 		"/usr/share/man/man1/underlay.1", "/usr/share/bash-completion/completions/underlay",
 		"/usr/share/fish/vendor_completions.d/underlay.fish",
@@ -95,8 +95,7 @@ func TestDebPackage(t *testing.T) {
 	if want := contents(t, "deb"); !slices.Equal(files, want) {
 		t.Errorf("got files\n%s\nwant\n%s", strings.Join(files, "\n"), strings.Join(want, "\n"))
 	}
-	if want := []string{"/usr/bin/underlay", "/usr/lib/underlay/aws-boot",
-		"/usr/lib/underlay/backup"}; !slices.Equal(
+	if want := []string{"/usr/bin/underlay", "/usr/lib/underlay/aws-boot"}; !slices.Equal(
 		programs, want) {
 		t.Errorf("got executable files %v, want %v", programs, want)
 	}
