@@ -11,8 +11,10 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// largeCostMiB is the size of each large write.
-const largeCostMiB = 48
+const (
+	largeCostMiB    = 48 // the size of each large write
+	largeCostRounds = 4  // the number of large writes of each kind
+)
 
 // largeCost has the counts of a large write, for each MiB and for three peers together.
 type largeCost [5]float64
@@ -45,21 +47,20 @@ func (w *costWork) checkLargeWrites(m *costMeter) {
 	} {
 		// The first write fills the pools of buffers, and a busy machine disturbs others.
 		least := largeCost{math.Inf(1), math.Inf(1), math.Inf(1), math.Inf(1), math.Inf(1)}
-		within := false
-		for round := 0; round < 6 && !within; round++ {
+		for range largeCostRounds {
 			seed++
 			content := testkit.Noise(seed, largeCostMiB<<20)
 			before := w.readLargeCounts(m)
 			w.must(nil, row.do(content))
-			within = true
 			for kind, count := range w.readLargeCounts(m) {
 				least[kind] = min(least[kind], (count-before[kind])/largeCostMiB)
-				within = within && least[kind] <= row.most[kind]
 			}
 		}
 		report := w.t.Logf
-		if !within {
-			report = w.t.Errorf
+		for kind := range least {
+			if least[kind] > row.most[kind] {
+				report = w.t.Errorf
+			}
 		}
 		report("%s: MiB allocated, read and written, and calls that read and write, for each MiB: "+
 			"%.2f; the budget is %g", row.name, least, row.most)

@@ -219,14 +219,11 @@ func (m *costMeter) calibrate(idle cost) {
 	}
 }
 
-const (
-	leastRounds = 3
-	mostRounds  = 30
-)
+// costRounds is the number of samples of an operation through each peer. A busy machine disturbs
+// many of them.
+const costRounds = 9
 
-// operation returns the cost of an operation, on average over the peers that may receive it. Each
-// round takes a sample through each peer. A busy machine disturbs more samples, so there are more
-// rounds while the cost is above the budget.
+// operation returns the cost of an operation, on average over the peers that may receive it.
 func (m *costMeter) operation(row budget, do func(*Peer)) (mean cost) {
 	for _, p := range m.Peers { // opens streams, and fills caches
 		do(p)
@@ -235,8 +232,7 @@ func (m *costMeter) operation(row budget, do func(*Peer)) (mean cost) {
 	m.measureScrape()
 	samples := make([][]cost, len(m.Peers))
 	last := m.read()
-	for round := 1; round <= mostRounds; round++ {
-		mean = cost{}
+	for range costRounds {
 		for i, p := range m.Peers {
 			before := m.beginSample(p, last)
 			for range row.batch {
@@ -244,13 +240,12 @@ func (m *costMeter) operation(row budget, do func(*Peer)) (mean cost) {
 			}
 			last = m.settle()
 			samples[i] = append(samples[i], m.between(before, last))
-			mean = mean.plus(1/float64(len(m.Peers)*row.batch), typical(samples[i]))
-		}
-		if mean = mean.rounded(); round >= leastRounds && mean.within(row.most) {
-			break
 		}
 	}
-	return mean
+	for _, ofPeer := range samples {
+		mean = mean.plus(1/float64(len(m.Peers)*row.batch), typical(ofPeer))
+	}
+	return mean.rounded()
 }
 
 // beginSample returns the first reading of a sample through a peer. It renews the peer's lease
