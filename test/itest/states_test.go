@@ -195,32 +195,21 @@ func startStateTest(t *testing.T) *stateTest {
 func (s *stateTest) expect(p *Peer, state peerState, when string) {
 	s.t.Helper()
 	Eventually(s.t, time.Minute, func() error { return s.isIn(p, state) })
+	limit := 18 * time.Second // below the 20 s for which a request can wait for a leader
+	if state == isCutOff || state == isRestored || state == isAlone {
+		// The peer knows that no leader will come. A page of the console first waits 1.5 s for one.
+		limit = min(limit, TimeLimit(2*time.Second))
+	}
 	var asking sync.WaitGroup
 	for _, probe := range stateTable() {
 		asking.Go(func() {
-			err := s.check(p, probe, probe.want[state])
-			if err == nil && (state == isCutOff || state == isRestored || state == isAlone) {
-				err = s.checkPrompt(p, probe) // the peer knows that no leader will come
-			}
-			if err != nil {
+			if err := s.check(p, probe, probe.want[state], limit); err != nil {
 				s.t.Errorf("%s %s: %s %s, caller %q: %v", p.Name, when, probe.listener, probe.request,
 					probe.caller, err)
 			}
 		})
 	}
 	asking.Wait()
-}
-
-// checkPrompt checks that a request does not wait. A wait would delay every attempt, and a busy
-// machine delays only some.
-func (s *stateTest) checkPrompt(p *Peer, probe stateProbe) (err error) {
-	limit := 2 * time.Second // a page of the console first waits 1.5 s for an election
-	for range 10 {
-		if _, _, err = s.request(p, probe, limit); err == nil {
-			break
-		}
-	}
-	return err
 }
 
 // isIn returns nil if a peer shows the signs of a state.
@@ -254,8 +243,7 @@ func (s *stateTest) says(p *Peer, listener, request, text string) error {
 }
 
 // check sends a request, and checks its status and the form of a refusal.
-func (s *stateTest) check(p *Peer, probe stateProbe, want int) error {
-	const limit = 18 * time.Second // below the 20 s for which a request can wait for a leader
+func (s *stateTest) check(p *Peer, probe stateProbe, want int, limit time.Duration) error {
 	resp, body, err := s.request(p, probe, limit)
 	if err != nil {
 		return err
