@@ -19,7 +19,7 @@ type Vitals struct {
 	// CopiesSetting is the number of copies in the peer's settings, which may not be in use.
 	CopiesSetting *CopyRange `json:"copies_setting,omitempty"`
 
-	// Upgrade is nil outside a cluster, and on release 0.4. An overview has it once for all peers.
+	// Upgrade is nil outside a cluster. An overview has it once for all peers.
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 
 	// Transfers is set on the leader, once it has counted the pins.
@@ -218,7 +218,6 @@ type PinVitals struct {
 	Pinning int    `json:"pinning"`
 	Failed  int    `json:"failed"`
 	// Faulty counts the Failed pins with another cause than missing content, such as a full disk.
-	// Release 0.7 does not report it.
 	Faulty int `json:"faulty,omitempty"`
 	// Scanning: the peer is comparing its content with the pinset, and may not have found all missing
 	// pins yet.

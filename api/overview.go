@@ -23,7 +23,7 @@ type Overview struct {
 	Room    *Room   `json:"room,omitempty"`
 	// Transfers is the progress of the transfers of pins between members; nil: not counted yet.
 	Transfers *Transfers `json:"transfers,omitempty"`
-	// Upgrade is nil if the responding peer is in no cluster, or runs release 0.4.
+	// Upgrade is nil if the responding peer is in no cluster.
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Backup is nil if no responding member knows about backups with content.
 	Backup  *BackupVitals `json:"backup,omitempty"`
@@ -168,7 +168,6 @@ const (
 	AlertSettings    = "settings"    // the members' settings name different numbers of copies
 	AlertMismatch    = "mismatch"    // another setting differs that must agree
 	AlertSplit       = "split"       // a configured peer is not in the cluster, or a peer was refused
-	AlertUpgrade     = "upgrade"     // only from release 0.4: transfers wait for an upgrade
 	AlertBackup      = "backup"      // backups are old, failing, damaged, or unreadable for a restore
 	AlertPurge       = "purge"       // purges of the CDN fail or wait
 	AlertLinks       = "links"       // running members cannot reach each other

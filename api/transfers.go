@@ -11,9 +11,7 @@ type Transfers struct {
 	// SecondsLeft is the remaining time at Rate; 0: unknown.
 	SecondsLeft int64 `json:"seconds_left,omitempty"`
 
-	// Outdated is always empty. Release 0.4 names its members of earlier releases here.
-	Outdated []string `json:"outdated,omitempty"`
-	Drains   []Drain  `json:"drains,omitempty"`
+	Drains []Drain `json:"drains,omitempty"`
 	// Unplaced pins have fewer holders than their minimum, and no other member can take them.
 	Unplaced int `json:"unplaced,omitempty"`
 	// Crowded pins have several holders in one zone, and members of other zones are full.

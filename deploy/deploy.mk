@@ -1,7 +1,7 @@
 # Packages, releases, and the tests of the deploy files.
 
 # The release from which test-boot upgrades: a number in test/releases, a commit, or empty for none.
-PREVIOUS ?= 0.7
+PREVIOUS ?= 0.8
 BOOT ?=
 
 package: build ## build bin/underlay_VERSION_ARCH.deb and .rpm, for Linux (ARCH=arm64 for Graviton)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/restore"
@@ -57,8 +56,7 @@ func (p *Peer) savedState(ctx context.Context, proof []byte, used map[string]uin
 
 // eachSavedValue calls write with the replicated values, and seals the confidential ones.
 func (p *Peer) eachSavedValue(ctx context.Context, write func(backup.Value) error) error {
-	out := &backup.SealingWriter{Write: write, SealKey: p.secrets.Seal,
-		Batches: capability.Finished(ctx, p.consensus, capability.DiskHealth)}
+	out := &backup.SealingWriter{Write: write, SealKey: p.secrets.Seal}
 	err := pins.EachValue(ctx, p.consensus, "", pins.EndOfKeys, func(key string, data []byte) error {
 		confidential, err := p.pinset.Resources.IsConfidential(ctx, key)
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"time"
 
@@ -19,28 +18,22 @@ import (
 // counts as a failure of its uploads.
 const coldStartWait = 10 * time.Second
 
-var errColdNeedsUpgrade = errors.New("nothing is uploaded before the upgrade is finished; run " +
-	"\"underlay upgrade finish\"")
-
 func (p *Peer) coldHooks() packs.ColdHooks {
 	return packs.ColdHooks{MayUpload: p.mayUploadCold,
 		VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery },
 		Owner:       func(context.Context) (cluster, peer string) { return p.ColdCluster(), p.opts.Name }}
 }
 
-// mayUploadCold refuses uploads while a rollback is possible, and to an unsuitable place.
+// mayUploadCold refuses uploads before this peer has its cluster, and to an unsuitable place.
 func (p *Peer) mayUploadCold(ctx context.Context) error {
-	finished := func() bool { return capability.Finished(ctx, p.consensus, capability.SavedStops) }
-	for time.Since(p.started) < coldStartWait && (p.Ready() != nil || !finished()) {
+	for time.Since(p.started) < coldStartWait && p.Ready() != nil {
 		if !syncs.Sleep(ctx, 50*time.Millisecond) {
 			return ctx.Err()
 		}
 	}
-	if !finished() {
-		if err := p.Ready(); err != nil {
-			return fmt.Errorf("nothing is uploaded before this peer has its cluster: %w", err)
-		}
-		return errColdNeedsUpgrade
+	// A peer that was ready once has this finish in its state, and needs no leader to upload.
+	if err := p.Ready(); err != nil && !capability.Finished(ctx, p.consensus, capability.Previous) {
+		return fmt.Errorf("nothing is uploaded before this peer has its cluster: %w", err)
 	}
 	if p.opts.CheckCold == nil {
 		return nil

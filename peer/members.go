@@ -10,13 +10,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/loops"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/lead"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
@@ -55,13 +53,6 @@ func (p *Peer) openMembers(context.Context) error {
 	if err != nil {
 		return err
 	}
-	blocks, err := ipfs.Members(p.node)
-	if err != nil {
-		return err
-	}
-	blocks.UseColdReplies(func() bool {
-		return capability.Finished(context.Background(), p.consensus, capability.SavedStops)
-	})
 	p.lead = lead.New(p.consensus, p.consensus.Leadership.MoveLead, p.members, p.logger)
 	p.host.SetCheck(p.members.Admits)
 	p.secrets.Join(p.consensus, p.members.Book)

@@ -3,7 +3,6 @@ package peer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -188,7 +187,7 @@ func (p *Peer) listColdOfOthers(ctx context.Context, members []link.Reply[[]peer
 			return nil
 		}
 		_, err := p.removals.listCold.Call(ctx, m.ID, struct{}{})
-		if err == nil || errors.Is(err, link.ErrUnknownMethod) { // release 0.7 has no cold packs
+		if err == nil {
 			return nil
 		}
 		return refuseRemoval("cannot tell whether %s still has its cold copies: %w; try again",

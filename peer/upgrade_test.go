@@ -37,12 +37,12 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 		return len(all) == 1
 	})
 
-	// Release 0.7 writes the first record for itself, and the second one for a peer that it admits.
+	// Release 0.8 writes the first record for itself, and the second one for a peer that it admits.
 	upgraded, old := time.Now().Truncate(time.Second), test.RandPeerIDFatal(t)
-	for _, record := range []string{`"capability": 3, "secret": "mark"`, `"capability": 4`} {
+	for _, record := range []string{`"capability": 5, "secret": "mark"`, `"capability": 5`} {
 		must(p.consensus.AddPeer(ctx, old))
 		must(records.Commit(ctx, p.consensus,
-			pinset.SetValueOp("member/upgrade", []byte(`{"version": 1, "capability": 3}`)),
+			pinset.SetValueOp("member/upgrade", []byte(`{"version": 1, "capability": 5}`)),
 			pinset.SetMemberOp(p.ID(), []byte(`{"upgraded": "2020-01-01T00:00:00Z", `+record+`}`))))
 		must(p.members.Book.Announce(ctx))
 		must(p.consensus.RmPeer(ctx, old))
@@ -70,7 +70,7 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 // A peer refuses release 0.4, and says why. It founds no cluster beside it.
 func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 	t.Parallel()
-	const protocol, remedy = "/underlay/peer/1", "upgrade all peers to 0.7 first, or stop all peers"
+	const protocol, remedy = "/underlay/peer/1", "upgrade all peers to 0.8 first, or stop all peers"
 	h, addr := newHost(t, testSecret(7))
 	h.SetStreamHandler(protocol, func(s network.Stream) { _ = s.Reset() })
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0", addr))

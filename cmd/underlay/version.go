@@ -11,7 +11,7 @@ import (
 )
 
 // nextVersion is the release that this tree becomes with its tag.
-const nextVersion = "0.8.0"
+const nextVersion = "0.9.0"
 
 // version returns the tag of a release, or a development version before nextVersion.
 func version() string {

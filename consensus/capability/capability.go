@@ -17,25 +17,18 @@ type Number int
 // Current. Never change the meaning of a released number.
 const (
 	// Unknown is the number of a release before 0.5, and of a member that nobody has heard from.
+	// Releases 0.5 to 0.7 have the numbers 2 to 4.
 	Unknown Number = 0
-	// Finishing (release 0.5) added this number, the record of a finished upgrade, and requirements in
-	// log entries (see pinset.RequireOp).
-	Finishing Number = 2
-	// Keepalive (release 0.6) added pings on idle connections, and exempts members from the node's
-	// address filters. It needs no guard values to detect concurrent changes, and knows mirrors and
-	// published lists.
-	Keepalive Number = 3
-	// DiskHealth (release 0.7) added the state of the disks to hellos, restores that only add missing
-	// claims, and sealed batches in backups.
-	DiskHealth Number = 4
-	// SavedStops (release 0.8) trusts a clean stop only if all databases were saved.
-	SavedStops Number = 5
+	// Release08 added cold packs, and trusts a clean stop only if all databases were saved.
+	Release08 Number = 5
+	// Release09 is the number of everything that release 0.9 adds and a member of 0.8 must not get.
+	Release09 Number = 6
 )
 
 const (
 	// Current is the number of this program, and CurrentRelease names its release.
-	Current, CurrentRelease = SavedStops, "0.8"
+	Current, CurrentRelease = Release09, "0.9"
 	// Previous is the lowest number that forms a cluster with this program, and PreviousRelease
 	// names its release.
-	Previous, PreviousRelease = DiskHealth, "0.7"
+	Previous, PreviousRelease = Release08, "0.8"
 )

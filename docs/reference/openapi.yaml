@@ -1022,7 +1022,6 @@ paths:
       summary: Add the claims of a file that the cluster lacks. It removes and replaces nothing.
       description: >-
         It leaves out the claims of resources and of absent accounts, and those that have expired.
-        It returns 409 until the upgrade is finished.
       parameters:
         - $ref: "#/components/parameters/RestoreDryRun"
       requestBody:
@@ -2133,10 +2132,6 @@ components:
         copied: { type: integer }
         rate: { type: integer, description: Bytes per second since the work began. }
         seconds_left: { type: integer }
-        outdated:
-          type: array
-          description: Always absent.
-          items: { type: string }
         unplaced: { type: integer, description: Pins below their minimum that no other member can take. }
         crowded: { type: integer, description: "Pins with several holders in one zone, because other zones have no room." }
         drains:

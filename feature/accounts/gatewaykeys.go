@@ -19,13 +19,10 @@ import (
 
 // gatewayKeys is the key prefix of the records of gateway keys. The key's name follows it.
 //
-// Release 0.7 takes each record below prefix for a credential that closes its APIs, except those
-// below s3Keys. In another space, its forced restore would undo revocations. The ID of an S3 key
-// has no colon, so the two kinds cannot collide.
+// The ID of an S3 key has no colon, so the two kinds cannot collide.
 const gatewayKeys = s3Keys + "gateway:"
 
-// noParent is the parent in each record of a gateway key. It names no credential, so release 0.7
-// neither accepts, lists nor changes the record, and derives no account from it.
+// noParent is the parent in each record of a gateway key. It names no credential.
 const noParent = "none"
 
 const (

@@ -74,11 +74,10 @@ type jobRequest struct {
 
 // restorePart is the stored form of api.RestorePart.
 type restorePart struct {
-	Name   string `json:"name,omitempty"`
-	Bucket string `json:"bucket,omitempty"`
-	Pin    string `json:"pin,omitempty"`
-	// Missing is set only after the upgrade to 0.7 is finished, because 0.6 would ignore it.
-	Missing bool `json:"missing,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Bucket  string `json:"bucket,omitempty"`
+	Pin     string `json:"pin,omitempty"`
+	Missing bool   `json:"missing,omitempty"`
 }
 
 // restoreResult is the stored form of api.Restored.

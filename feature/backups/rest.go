@@ -62,15 +62,14 @@ func (b *Backups) serveJob(w http.ResponseWriter, r *http.Request) error {
 	return b.streamJob(w, r, body)
 }
 
-// serveMissing restores the claims that the cluster lacks. It checks the upgrade before it stores
-// the job, because a member of 0.6 would take the job for a restore of everything.
+// serveMissing restores the claims that the cluster lacks.
 func (b *Backups) serveMissing(w http.ResponseWriter, r *http.Request) error {
 	body := api.BackupRequest{Kind: api.JobRestore, Only: api.RestorePart{Missing: true}}
 	if err := fault.ReadJSON(r, maxRequest, &body); err != nil {
 		return err
 	}
 	how := restore.Request{Force: body.Force, PinsOnly: body.PinsOnly, Only: body.Only}
-	if err := restore.CheckMissing(r.Context(), b.state, how); err != nil {
+	if err := restore.CheckMissing(how); err != nil {
 		return err
 	}
 	return b.streamJob(w, r, body)

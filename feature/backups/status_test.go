@@ -50,7 +50,7 @@ func TestBackupAlerts(t *testing.T) {
 		{"filling", report{Filling: true}, "no complete", ""},
 		{"unreadable", report{Filling: true, Unreadable: true}, "no complete", "cannot read"},
 	} {
-		// The first member runs an earlier release, and only the last one has a destination.
+		// The first member reports nothing, and only the last one has a destination.
 		writer := row.b
 		writer.Destination, writer.Every = true, 3600
 		o := withBackups(now, 0, nil, &row.b, &writer)

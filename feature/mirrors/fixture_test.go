@@ -64,9 +64,6 @@ func newFixture(t *testing.T) *fixture {
 	testkit.Must(t, err)
 	f.m.now = func() time.Time { return time.Now().Add(time.Duration(f.later.Load())) }
 	testkit.Must(t, p.Pinset().Resources.Register(f.m))
-	testkit.Await(t, "the cluster is founded", func() bool {
-		return CheckUpgraded(f.ctx, f.m.state) == nil
-	})
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		(*f.handler.Load())(w, r)
 	}))

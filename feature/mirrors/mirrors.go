@@ -14,7 +14,6 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/fault"
@@ -25,16 +24,6 @@ const (
 	// removalTakeOver is how long the leader leaves a removal to its request.
 	removalTakeOver = 10 * time.Second
 )
-
-// CheckUpgraded returns an error with the status 409 while a member may still return to a release
-// without mirrors.
-func CheckUpgraded(ctx context.Context, s records.State) error {
-	if err := s.Barrier(ctx); err != nil || capability.Finished(ctx, s, capability.Keepalive) {
-		return err
-	}
-	return fault.Errorf(http.StatusConflict, "mirrors and published lists need a finished upgrade; "+
-		"upgrade all peers, and run \"underlay upgrade finish\"")
-}
 
 // Start creates a mirror for the owner of ctx. If that owner mirrors the source already, and names
 // no other mirror, Start changes that one. anyAddress allows a private host in the source's URL.
@@ -48,7 +37,7 @@ func (m *Mirrors) Start(ctx context.Context, q api.MirrorRequest,
 	if s.Source == "" {
 		return api.Mirror{}, fault.Errorf(http.StatusBadRequest, "source: is required")
 	}
-	if err := CheckUpgraded(ctx, m.state); err != nil {
+	if err := m.state.Barrier(ctx); err != nil { // no conflict would reveal a missing mirror
 		return api.Mirror{}, err
 	}
 	var noDefault error // matters only for a new mirror

@@ -8,7 +8,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/restore"
@@ -95,10 +94,7 @@ func (m *Mirrors) restartAll(ctx context.Context, change func(*mirror) bool) (n 
 }
 
 // RestoreRules implements restore.RuleProvider. Afterwards each mirror counts its claims again.
-func (m *Mirrors) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
-	if err := CheckRestore(ctx, m.state, from, space.Mirror); err != nil {
-		return restore.Rules{}, err
-	}
+func (m *Mirrors) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.Rules{Spaces: []string{space.Mirror}, Decide: m.decideRestore,
 		Needs: func(ctx context.Context, c pinset.Claim) bool {
 			return m.Needs(consensus.WithStale(ctx), c) != nil
@@ -107,15 +103,6 @@ func (m *Mirrors) RestoreRules(ctx context.Context, from restore.Source) (restor
 			_, err := m.restartAll(ctx, func(*mirror) bool { return true })
 			return err
 		}}, nil
-}
-
-// CheckRestore is CheckUpgraded if a restore would bring back values of a space.
-func CheckRestore(ctx context.Context, s records.State, from restore.Source, space string) error {
-	refusal := CheckUpgraded(ctx, s)
-	if refusal == nil || !from.Only.IsZero() {
-		return nil
-	}
-	return from.Values([]string{space}, func(string, []byte) error { return refusal })
 }
 
 // decideRestore reverts only the settings of an existing mirror, so its sequence numbers stay.

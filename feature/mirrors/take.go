@@ -41,8 +41,7 @@ type pieceResult struct {
 	Size    uint64      `json:"size,omitempty"`
 	Leaf    bool        `json:"leaf,omitempty"`
 	Late    []lateBlock `json:"late,omitempty"` // at most blocksPerPiece of them
-	// A leader of release 0.6 reports Error for any unknown outcome.
-	Error string `json:"error,omitempty"`
+	Error   string      `json:"error,omitempty"`
 }
 
 type outcome string

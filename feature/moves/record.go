@@ -54,7 +54,7 @@ type progress struct {
 	Notes      []string  `json:"notes,omitempty"`
 }
 
-// warningPrefix marks a stored note as a warning. A member of release 0.7 shows it as a note.
+// warningPrefix marks a stored note as a warning.
 const warningPrefix = "WARNING: "
 
 // remarks separates the stored notes into plain ones and warnings.

@@ -172,8 +172,8 @@ func checkStatement(statement json.RawMessage) error {
 	return checkConditions(s.get("Condition"))
 }
 
-// checkActions refuses the actions of unsupported operations that a member of 0.7 does not know.
-// Such a member could not read the policy.
+// checkActions refuses the actions of some unsupported operations. A member of 0.8 would take a
+// stored policy with them for a faulty one.
 func checkActions(actions json.RawMessage) error {
 	for _, action := range listOf(actions) {
 		for part := range strings.FieldsSeq("Annotation Incomplete ListObject") {

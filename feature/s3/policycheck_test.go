@@ -108,7 +108,7 @@ func FuzzCheckPolicy(f *testing.F) {
 	})
 }
 
-// A member of 0.7 cannot read a policy with these actions, although versitygw knows them.
+// These actions are refused, although versitygw knows them.
 func testUnknownActions(c caller) {
 	for _, action := range []string{"GetIncompleteUpload", "PutObjectAnnotation", "ListObject*"} {
 		c.send("PUT ?policy", policyWith(rule("Allow", "bob", action, "/*"))).

@@ -5,18 +5,15 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/restore"
 )
 
 // This file serves published lists. They are names with a further record, which a later feature
 // keeps.
 
-// Lists take part in the hand-over and the restore of names.
+// Lists take part in the hand-over of names.
 type Lists interface {
 	// BeforeHandOver is called before the names and pins of an account go to another account.
 	BeforeHandOver(ctx context.Context, from, to string) error
-	// CheckRestore may refuse the restore of a whole backup.
-	CheckRestore(context.Context, restore.Source) error
 }
 
 // UseLists must be called before the first request.

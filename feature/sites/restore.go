@@ -53,9 +53,6 @@ func (s *Sites) RestoreRules(ctx context.Context,
 	switch {
 	case from.Only.IsZero():
 		rules.HeldOwners, err = r.findTakenDown(ctx, from)
-		if err == nil && s.lists != nil {
-			err = s.lists.CheckRestore(ctx, from)
-		}
 	case from.Only.Name != "":
 		rules.Part, err = r.selectName(ctx, from)
 	}

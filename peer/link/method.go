@@ -32,7 +32,7 @@ import (
 // CallTimeout is the usual time limit for a short reply.
 const CallTimeout = 5 * time.Second
 
-// maxRequestBytes bounds the size of a method's request in bytes. Release 0.6 accepts 1 MiB.
+// maxRequestBytes bounds the size of a method's request in bytes.
 const maxRequestBytes = 8 << 20
 
 // Members gives access to the members of the cluster.

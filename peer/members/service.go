@@ -61,7 +61,7 @@ type Hello struct {
 	// UnfitReason is the reason why the sender should not lead now.
 	UnfitReason string `json:"Unfit,omitempty"`
 	// Sick lists the sender's volumes that do not work, and SyncTime is the speed of its log, see
-	// [consensus.Leadership.SyncTime]. Release 0.6 sends neither.
+	// [consensus.Leadership.SyncTime].
 	Sick     []api.SickVolume `json:"Sick,omitempty"`
 	SyncTime time.Duration    `json:"SyncTime,omitempty"`
 

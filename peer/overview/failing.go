@@ -2,7 +2,6 @@ package overview
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
@@ -15,10 +14,9 @@ import (
 const failureReasons = "\"underlay pin ls --status=error\" has the reasons."
 
 // ownFailures returns the number of a peer's failing pins that missing content does not explain:
-// another peer has them, or the peer reports another cause. That is all of them without a count,
-// and for a peer of the previous release, which reports no causes.
+// another peer has them, or the peer reports another cause. That is all of them without a count.
 func (d draft) ownFailures(p api.PeerOverview) int {
-	if d.count == nil || d.Upgrade != nil && slices.Contains(d.Upgrade.Waiting, p.Name) {
+	if d.count == nil {
 		return p.Pins.Failed
 	}
 	return max(p.Pins.Faulty, p.Pins.Failed-d.count.unfoundOn[p.ID])

@@ -17,8 +17,6 @@ func TestAlertsOfFailingPins(t *testing.T) {
 		two    = "The peers cannot find the content of 2 pins; retrying."
 		third  = "peer3 is missing 1 pin; retrying."
 		upload = "or unpin it"
-
-		previousRelease = -1 // as the number of faulty pins
 	)
 	m, c := newModel(t, 3)
 	for _, row := range []struct {
@@ -35,7 +33,6 @@ func TestAlertsOfFailingPins(t *testing.T) {
 		{"both kinds", "eee hhe", 0, 0, []string{third, one}, upload},
 		{"a fault beside missing content", "eee", 0, 1, []string{third, one}, upload},
 		{"a fault of the only holder", "rre", 1, 1, []string{third}, ""},
-		{"the cause is unknown", "eee", 0, previousRelease, []string{third, one}, upload},
 		{"a down peer may have it", "eed", 0, 0, []string{one}, "Start the peers that are down"},
 		{"nothing fails yet", "ffq", 0, 0, nil, ""},
 	} {
@@ -46,7 +43,7 @@ func TestAlertsOfFailingPins(t *testing.T) {
 		for i := range o.Peers {
 			o.Peers[i].ID, o.Peers[i].Public = m.states[i].id.String(), &api.PublicVitals{}
 		}
-		o.Peers[2].Pins.Faulty = max(row.faulty, 0)
+		o.Peers[2].Pins.Faulty = row.faulty
 		for letters := range strings.FieldsSeq(row.pins) {
 			m.pin(letters, row.minimum, time.Hour)
 			for i := range o.Peers {
@@ -56,10 +53,6 @@ func TestAlertsOfFailingPins(t *testing.T) {
 		recounted, err := c.recount.count(t.Context())
 		testkit.Must(t, err)
 		for _, o.count = range []*count{recounted, c.count(t.Context(), m.states)} {
-			if row.faulty == previousRelease {
-				o.Asked = o.Peers[0].ID
-				o.Peers[0].Upgrade = &api.Upgrade{Waiting: []string{o.Peers[2].Name}}
-			}
 			o.complete()
 			texts, repairs := pinAlertsOf(o)
 			if !slices.Equal(texts, row.want) || !strings.Contains(repairs, row.repair) ||

@@ -206,7 +206,7 @@ func TestVerdictNamesPartialAndFailingMirrors(t *testing.T) {
 		"still available. 2 mirrors hold only parts of their sources.": {5, 1, 2, nil},
 	} {
 		o := unfinished(3, row.down, row.pins, &api.Copies{})
-		for i := range 2 { // the third peer reports nothing, like an older release
+		for i := range 2 { // the third peer reports nothing
 			o.Peers[i].PartialMirrors, o.Peers[i].FailingMirrors = row.partial, row.failing
 		}
 		o.complete()

@@ -45,7 +45,7 @@ func (j *job) check(ctx context.Context) error {
 	case j.Only.Missing && j.Summary.Stock:
 		return refuse(http.StatusBadRequest, "the file is no backup of underlay, and has no claims")
 	case j.Only.Missing:
-		return CheckMissing(ctx, j.State, j.Request)
+		return CheckMissing(j.Request)
 	case j.Only.Pin != "":
 		return j.findPin(ctx)
 	case j.Summary.Stock && j.Only.IsZero():

@@ -12,8 +12,6 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
-	"github.com/underlay/underlay/consensus/capability"
-	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
@@ -22,16 +20,12 @@ import (
 
 // CheckMissing returns an error if a request for the missing claims must not start. It reads no
 // backup.
-func CheckMissing(ctx context.Context, s records.State, r Request) error {
+func CheckMissing(r Request) error {
 	if r.Force || r.PinsOnly || r.Only != (api.RestorePart{Missing: true}) {
 		return refuse(http.StatusBadRequest, "a restore of the missing pins takes neither force, "+
 			"pins-only nor another selection")
 	}
-	if err := s.Barrier(ctx); err != nil || capability.Finished(ctx, s, capability.DiskHealth) {
-		return err
-	}
-	return refuse(http.StatusConflict, "a restore of the missing pins needs a finished upgrade; "+
-		"upgrade all peers, and run \"underlay upgrade finish\", which ends the rollback")
+	return nil
 }
 
 // missingPins selects the claims of a backup that the cluster lacks.

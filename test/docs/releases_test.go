@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// oldRelease matches the releases 0.1 to 0.7. A number counts only after a word that introduces
+// oldRelease matches the releases 0.1 to 0.8. A number counts only after a word that introduces
 // one, and its group has the unit if it is a measurement instead.
 var oldRelease = regexp.MustCompile(`(?i)\b(?:earlier|older|old|previous)\s+releases?\b|` +
-	`\b(?:releases?|version|underlay|of|in|from|to|since|before|until|with|runs?)\s+0\.[1-7]\b` +
+	`\b(?:releases?|version|underlay|of|in|from|to|since|before|until|with|runs?)\s+0\.[1-8]\b` +
 	`(\s+(?:%|[mµ]?s\b|[KMG]i?B|times|seconds|to\s+\d))?`)
 
 // TestOldReleases checks that the manual describes only this release, except for the pages on

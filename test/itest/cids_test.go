@@ -93,40 +93,41 @@ func (s *cidStory) ownWays(p *Peer) map[string]string {
 }
 
 // Our own ways in give the CIDs of the previous release without Import.*, whatever those settings
-// are. Folders that the previous release has built by them stay readable, and can be changed.
+// are. Folders that were built by those settings stay readable, and can be changed.
 func TestOwnCIDsIgnoreImportSettings(t *testing.T) {
 	t.Parallel()
-	s := newCIDStory(t, StartRelease(t, releases.Previous))
+	s := newCIDStory(t, StartRelease(t, releases.Previous, "--peers", "1"))
 	p := s.Peers[0]
 	want := s.ownWays(p)
+	tree := make(map[string][]byte)
+	for i := range 20 {
+		tree[fmt.Sprintf("wide/%0255d", i)] = []byte("x")
+	}
+	plain, err := p.AddTree(tree)
+	s.must(nil, err)
 	s.must(p.RPC("config", "Import", `{"UnixFSHAMTDirectorySizeThreshold":"200B",`+
 		`"UnixFSHAMTDirectoryMaxFanout":8,"UnixFSHAMTDirectorySizeEstimation":"block",`+
 		`"UnixFSPBNodeFieldOrder":"data-first","CidVersion":1,"UnixFSFileMaxLinks":2}`, "json=true"))
-	s.switchTo(p, Previous(t))
-	leaked := s.publish(p, "leaked")
-	if leaked == want["publish"] {
-		t.Fatal("the previous release has not followed the settings")
-	}
-	s.must(p.RPC("files/cp", "/ipfs/"+leaked, "/leaked"))
 
 	s.switchTo(p, "")
 	if got := s.ownWays(p); !maps.Equal(got, want) {
 		t.Errorf("got the CIDs %v, want %v", got, want)
 	}
+	unusual, err := p.AddTree(tree)
+	if err != nil || unusual == plain {
+		t.Fatalf("kubo's add has not followed the settings: %s, %v", unusual, err)
+	}
+	s.must(p.RPC("files/cp", "/ipfs/"+unusual, "/unusual"))
 
 	s.must(p.RPC("config", "Import", "{}", "json=true"))
-	s.giveLead(p)
-	s.must(nil, p.WriteFile("/leaked/wide/new", []byte("x")))
+	s.must(nil, p.WriteFile("/unusual/wide/new", []byte("x")))
 	for _, name := range []string{"new", fmt.Sprintf("%0255d", 7)} {
-		if got, err := p.ReadFile("/leaked/wide/" + name); got != "x" {
+		if got, err := p.ReadFile("/unusual/wide/" + name); got != "x" {
 			t.Errorf("read %.10s in the files: %q, %v", name, got, err)
 		}
 	}
-	s.must(p.RPC("files/rm", "/leaked", "recursive=true"))
-	if got := s.publish(p, "leaked"); got != want["publish"] {
-		t.Errorf("published again: %s, want %s", got, want["publish"])
-	}
-	for _, root := range []string{leaked, want["publish"]} {
+	s.must(p.RPC("files/rm", "/unusual", "recursive=true"))
+	for _, root := range []string{unusual, want["publish"]} {
 		s.must(p.Fetch(fmt.Sprintf("/ipfs/%s/wide/%0255d", root, 7)))
 	}
 }

@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"io/fs"
-	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -167,65 +164,6 @@ func (s coldStory) removesStore() {
 	if got, err := s.Peers[1].Fetch("/ipfs/" + s.cid); err != nil || !bytes.Equal(got, s.content) {
 		s.t.Errorf("got %d of %d bytes: %v", len(got), len(s.content), err)
 	}
-}
-
-// A rollback works until the first upload. Afterwards release 0.7 refuses the repository.
-func TestPreviousReleaseRefusesColdPacks(t *testing.T) {
-	t.Parallel()
-	previous, place := Previous(t), t.TempDir()
-	c := startProgram(t, previous, nil, "--peers", "1")
-	p := c.Peers[0]
-	use := func(program string) {
-		p.program, p.env = program, coldStoryEnv()
-		changeSettings(t, p, func(settings map[string]any) {
-			settings["storage"] = map[string]any{"max": fmt.Sprint(coldStoryDisk, "B")}
-			if program != previous {
-				set(settings, "storage", "cold", place)
-			}
-		})
-		c.Restart(p)
-	}
-	c.Stop(p)
-	use("")
-	c.awaitStatus("underlay upgrade finish", "nothing is uploaded")
-	if written, err := os.ReadDir(place); err != nil || len(written) > 0 {
-		t.Errorf("before the finish the place has %v: %v", written, err)
-	}
-	c.Stop(p)
-	use(previous)
-	c.AwaitReady(p)
-	c.Stop(p)
-	use("")
-	Eventually(t, time.Minute, func() error { _, err := p.post("/upgrade/finish", ""); return err })
-	c.coldOf(p, isUploading)
-	content := testkit.RandomBytes(3 * coldStoryDisk / 2)
-	cid := c.add(p, content, "cid-version=1")
-	c.Kill(p) // kubo's configuration still has the earlier specification
-
-	packs := filepath.Join(p.dir, "data", "ipfs", "packs")
-	before := digestsBelow(t, packs)
-	use(previous)
-	c.AwaitEnd(p)
-	testkit.Must(t, contains(p.log(t), "needs underlay 0.8 or later"))
-	if after := digestsBelow(t, packs); !maps.Equal(before, after) {
-		t.Errorf("the previous release has changed the packs from %v to %v", before, after)
-	}
-	use("")
-	c.AwaitReady(p)
-	c.expectEverywhere(cid, content)
-}
-
-// digestsBelow returns a checksum of each file below a directory.
-func digestsBelow(t *testing.T, dir string) map[string]uint32 {
-	t.Helper()
-	sums := make(map[string]uint32)
-	testkit.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
-			sums[path] = crc32.ChecksumIEEE(testkit.ReadFile(t, path))
-		}
-		return err
-	}))
-	return sums
 }
 
 func TestColdPlaceIsNotTheOwnS3(t *testing.T) {

@@ -11,8 +11,6 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/test/releases"
-	"github.com/underlay/underlay/test/testkit"
 )
 
 // keyedPath returns the path of content that no pin has, with a gateway key in its query.
@@ -107,64 +105,5 @@ func (s *site) expectOnlyForTheGateway(key string) {
 	p.postFor(s.t, "/access/s3keys", `{}`, &s3)
 	for _, other := range []string{"", "shop", s.token, s3.ID, s3.Secret} {
 		s.must(nil, p.checkGatewayKey(other, http.StatusForbidden))
-	}
-}
-
-// Gateway keys work beside a member of the previous release. That member keeps its API open, shows
-// nothing of them, saves them in its backups, and undoes no revocation in a restore.
-func TestGatewayKeysBesideThePreviousRelease(t *testing.T) {
-	t.Parallel()
-	program, s := releaseProgram(t, releases.Previous), newSite(t, 2)
-	for _, p := range s.Peers {
-		p.program = program
-	}
-	s.found(2)
-	upgraded, old := s.Peers[0], s.Peers[1]
-	upgraded.env = []string{"UNDERLAY_GATEWAY_WITHOUT_KEY=pins"}
-	s.switchTo(upgraded, "")
-	s.giveLead(old)
-	kept, revoked := newGatewayKey(t, upgraded, "kept"), newGatewayKey(t, upgraded, "revoked")
-	expectIgnored := func(p *Peer) {
-		t.Helper()
-		for _, path := range []string{"/access/s3keys", "/access/tokens", "/access/accounts"} {
-			list, err := p.Do(http.MethodGet, path)
-			if err != nil || strings.Contains(string(list), "kept") {
-				t.Errorf("%s on %s without a credential: %s, %v", path, p.Name, list, err)
-			}
-		}
-		_, err := p.send(http.MethodPut, "/access/s3keys/gateway:kept",
-			strings.NewReader(`{"scopes":["admin"]}`), "")
-		got, _ := p.signedS3(api.S3Key{Grant: api.Grant{ID: "gateway:kept"}, Secret: kept}, "GET /",
-			nil)
-		if err == nil || got.status != http.StatusForbidden ||
-			strings.Contains(p.log(t), "cannot be read") {
-			t.Errorf("%s changes the record (%v), accepts it (%d), or cannot read it", p.Name, err,
-				got.status)
-		}
-	}
-	expectIgnored(old)
-
-	backup, err := old.Do(http.MethodGet, "/backup")
-	testkit.Must(t, err)
-	s.must(upgraded.Do(http.MethodDelete, "/access/gatewaykeys/revoked"))
-	later := newGatewayKey(t, upgraded, "later")
-	s.must(nil, old.restore(backup, "?force=true"))
-	s.switchTo(upgraded, program)
-	expectIgnored(upgraded)
-	s.switchTo(upgraded, "")
-	s.must(nil, upgraded.checkGatewayKey(kept, http.StatusOK))
-	s.must(nil, upgraded.checkGatewayKey(later, http.StatusOK))
-	s.must(nil, upgraded.checkGatewayKey(revoked, http.StatusForbidden))
-
-	s.loseAll()
-	upgraded.program = program
-	s.found(1)
-	s.must(nil, upgraded.restore(backup, ""))
-	s.switchTo(upgraded, "")
-	s.must(nil, upgraded.checkGatewayKey(kept, http.StatusOK))
-	s.use(mustToken(t, upgraded, `"admin"`))
-	s.switchTo(upgraded, program)
-	if status, err := upgraded.Try(http.MethodGet, "/pins", kept); status != http.StatusUnauthorized {
-		t.Errorf("the previous release returns %d for a gateway key: %v", status, err)
 	}
 }

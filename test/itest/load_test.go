@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"syscall"
@@ -50,9 +49,6 @@ type writer struct {
 	peers []*Peer
 	adds  bool // adds files too, besides pins
 	pace  time.Duration
-	// mayCut reports whether a stopping peer may close a connection before it has read the request. It
-	// may be nil.
-	mayCut func() bool
 }
 
 // through returns one writer for each peer, which uses no other peer.
@@ -120,9 +116,7 @@ func (l *load) add(w writer, n int, text string) error {
 func (w writer) send(n int, request func(*Peer) error) (err error) {
 	for i := range w.peers {
 		err = request(w.peers[(n+i)%len(w.peers)])
-		cut := errors.Is(err, io.EOF) && w.mayCut != nil && w.mayCut()
-		if !cut && !errors.Is(err, syscall.ECONNREFUSED) &&
-			!isStatus(err, http.StatusServiceUnavailable) {
+		if !errors.Is(err, syscall.ECONNREFUSED) && !isStatus(err, http.StatusServiceUnavailable) {
 			break
 		}
 	}

@@ -123,9 +123,6 @@ func (v storedVersion) escapedKey() string { return (&url.URL{Path: v.Key}).Esca
 func (s *s3Session) versions(bucket string) (storedResponse, []storedVersion) {
 	var list struct{ Version []storedVersion }
 	answer := s.readXML("/"+bucket+"?versions", &list)
-	// The order of a marker's elements has no meaning. The stored answers have the date after the key.
-	dateFirst := regexp.MustCompile(`(<DeleteMarker>)(<LastModified>[^<]*</LastModified>)(.*?</Key>)`)
-	answer.body = dateFirst.ReplaceAllString(answer.body, "$1$3$2")
 	return answer, list.Version
 }
 
@@ -133,7 +130,13 @@ func (s *s3Session) versions(bucket string) (storedResponse, []storedVersion) {
 func (p storedPeer) hasObjects(bucket string) sectionCheck {
 	kept := regexp.MustCompile(
 		`^(cache-control|content-type|etag|x-amz-(expiration|meta-.*|object-lock-.*))$`)
-	return func(want []string) error {
+	// Releases before 0.8 put a delete marker's date after its key. That order has no meaning.
+	lateDate := regexp.MustCompile(`(IsLatest=\w+ Key=\S+) (LastModified=\S+) (VersionId=)`)
+	return func(stored []string) error {
+		var want []string
+		for _, line := range stored {
+			want = append(want, lateDate.ReplaceAllString(line, "$2 $1 $3"))
+		}
 		s := &s3Session{peer: p}
 		listing, versions := s.versions(bucket)
 		got := []string{listing.elements("LastModified|ETag|IsLatest|Key|Size|VersionId")}

@@ -41,8 +41,8 @@ func TestStoredBefore(t *testing.T) {
 			}
 		})
 	}
-	for release, warnings := range map[string][]string{"0.7": nil, "0.6": nil, "0.5": nil,
-		"0.4": {"is not authenticated", "Its administrators are: token "}} {
+	for release, warnings := range map[string][]string{"0.8": nil, "0.7": nil, "0.6": nil,
+		"0.5": nil, "0.4": {"is not authenticated", "Its administrators are: token "}} {
 		// One archive has the cluster and its backup, because their blocks then compress to one copy.
 		archive := filepath.Join("testdata", "stored-by-"+commitOf(t, release)+".tar.zst")
 		t.Run(release, func(t *testing.T) {
@@ -63,6 +63,7 @@ func TestStoredBefore(t *testing.T) {
 			c.expectAnswers(t)
 		})
 	}
+	t.Run("cold packs of 0.8", func(t *testing.T) { startStoredCold(t, "0.8").useStoredCold(t) })
 }
 
 // expectAnswers waits until each peer gives the responses in the cluster's directory.
@@ -79,6 +80,15 @@ func (c *Cluster) expectAnswers(t *testing.T) {
 // 0 if the archive has no settings.
 func startStored(t *testing.T, archive string, ports int) *Cluster {
 	t.Helper()
+	c := unpackStored(t, archive, ports)
+	c.RestartReady(c.Peers...)
+	c.useStoredToken()
+	return c
+}
+
+// unpackStored is startStored without the start.
+func unpackStored(t *testing.T, archive string, ports int) *Cluster {
+	t.Helper()
 	c := &Cluster{t: t, Dir: t.TempDir(), acked: make(map[string]bool)}
 	unpack(t, archive, c.Dir)
 	if ports != 0 {
@@ -90,8 +100,6 @@ func startStored(t *testing.T, archive string, ports int) *Cluster {
 		}
 	}
 	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
-	c.useStoredToken()
 	return c
 }
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/test/releases"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -139,12 +138,11 @@ func TestAllowanceOfTraffic(t *testing.T) {
 }
 
 // The rate slows down only outsiders, and a page loads beside their downloads. The report includes
-// members that are down or of the previous release.
+// members that are down.
 func TestRateOfTraffic(t *testing.T) {
 	t.Parallel()
 	const rate = 100_000
 	s := newSite(t, 3)
-	s.machines[2].program = releaseProgram(t, releases.Previous)
 	for _, p := range s.machines[:2] {
 		changeSettings(t, p, func(all map[string]any) { set(all, "traffic", "rate", "100kB/s") })
 	}
@@ -184,7 +182,6 @@ func TestRateOfTraffic(t *testing.T) {
 	}
 
 	s.Kill(other)
-	s.user(p).says("traffic", "100 kB/s", page, "cannot be reached", "older release")
-	s.user(s.Peers[2]).fails("traffic", "does not support")
+	s.user(p).says("traffic", "100 kB/s", page, "cannot be reached")
 	s.RestartReady(other)
 }

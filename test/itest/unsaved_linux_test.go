@@ -44,10 +44,11 @@ func TestSickVolumeAtAStop(t *testing.T) {
 			}
 		}
 	}
-	// The upgrade must find the pins that the previous release has failed to save.
-	t.Run("before the upgrade", func(t *testing.T) {
-		testSickVolumeAtAStop(t, Previous(t), "ipfs/underlay-pins", turnsReadOnly)
-	})
+	if testkit.FaultMode() { // the upgrade must find the pins that release 0.7 has failed to save
+		t.Run("before the upgrade", func(t *testing.T) {
+			testSickVolumeAtAStop(t, releaseProgram(t, "0.7"), "ipfs/underlay-pins", turnsReadOnly)
+		})
+	}
 }
 
 func testSickVolumeAtAStop(t *testing.T, program, folder string, fault unwritable) {

@@ -72,7 +72,7 @@ func (c *Cluster) prepareInOrder(n int) {
 // A peer that skips a release is left out, and says why. It waits until the others follow.
 func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	t.Parallel()
-	const remedy = "upgrade all peers to 0.7 first, or stop all peers and upgrade them all at once"
+	const remedy = "upgrade all peers to 0.8 first, or stop all peers and upgrade them all at once"
 	c := startBeforePrevious(t)
 	first, rest := c.Peers[0], c.Peers[1:]
 	c.upgradeUnready(first, remedy)
@@ -85,9 +85,9 @@ func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	c.awaitUpgrade(first, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 }
 
-// startBeforePrevious starts three peers of release 0.6, with a pin.
+// startBeforePrevious starts three peers of release 0.7, with a pin.
 func startBeforePrevious(t *testing.T) *Cluster {
-	program, c := releaseProgram(t, "0.6"), newCluster(t)
+	program, c := releaseProgram(t, "0.7"), newCluster(t)
 	for _, p := range c.prepareThree() {
 		p.program = program
 	}
@@ -111,7 +111,7 @@ func (c *Cluster) upgradeUnready(p *Peer, reason string) {
 	})
 }
 
-// The first peer of this release finishes the upgrade to 0.7. A rollback to 0.7 still works.
+// The first peer of this release finishes the upgrade to 0.8. A rollback to 0.8 still works.
 func TestUpgradeFromAnUnfinishedUpgrade(t *testing.T) {
 	t.Parallel()
 	c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
@@ -130,11 +130,11 @@ func TestUpgradeFromAnUnfinishedUpgrade(t *testing.T) {
 	}
 }
 
-// While a leader of 0.7 serves a member of 0.6, a peer of this release is not ready, and
+// While a leader of 0.8 serves a member of 0.7, a peer of this release is not ready, and
 // finishes no upgrade. Upgrading either of the two ends that.
 func TestUpgradeWithThreeReleases(t *testing.T) {
 	t.Parallel()
-	const reason = "the upgrade to release 0.7 is not finished"
+	const reason = "the upgrade to release 0.8 is not finished"
 	for _, next := range []string{"the oldest", "the leader"} {
 		t.Run(next, func(t *testing.T) {
 			c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
@@ -146,7 +146,7 @@ func TestUpgradeWithThreeReleases(t *testing.T) {
 				leader, upgraded = upgraded, leader
 			}
 			c.upgradeUnready(upgraded, reason)
-			c.shell().says("status --api "+upgraded.API, oldest.Name+" runs a release before 0.7")
+			c.shell().says("status --api "+upgraded.API, oldest.Name+" runs a release before 0.8")
 			c.awaitUpgrade(leader, func(u api.Upgrade) bool { return !u.Finished })
 			c.add(oldest, []byte("with three releases"), "")
 

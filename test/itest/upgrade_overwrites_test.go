@@ -22,7 +22,7 @@ type overwrittenContent struct {
 // startOverwrites overwrites an object, a pin and a name through the stores in turn. Before each
 // write, and after the end, the last acknowledged version must be readable.
 func (s *upgradeStory) startOverwrites() (progress, end func()) {
-	balancer := writer{mayCut: s.oldStops.Load, peers: s.signed(func(r *http.Request) {
+	balancer := writer{peers: s.signed(func(r *http.Request) {
 		r.Header.Set("Authorization", "Bearer "+s.token)
 	})[:len(s.stores)]}
 	var all []*clients

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,10 +23,6 @@ type upgradeStory struct {
 	// robot and anna are the stores as a token and a user see them.
 	robot, anna []*Peer
 
-	// oldStops is set while a peer of the past release is replaced under load. Such a peer closes a
-	// new connection whose request is 250 ms late.
-	oldStops atomic.Bool
-
 	rounds int
 	things []ownedThing
 	kept   []func(through *Peer) // each checks something that was written
@@ -44,9 +39,8 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
-	s.must(nil, s.stores[0].restore(backup, "/missing")) // it needs only the previous finish
+	s.must(nil, s.stores[0].restore(backup, "/missing"))
 	s.finish(backup)
-	s.admin.expect(0, "is complete", "mirror", "--max=1MB", s.add(s.stores[0], []byte("art"), ""))
 	s.expectOldRefused()
 	s.checkKept()
 }
@@ -54,18 +48,18 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 // upgradeAndRollBack upgrades one peer after the other, and then rolls each back. No write may
 // fail. It returns the end of the rollback period.
 func (s *upgradeStory) upgradeAndRollBack() time.Time {
-	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond, s.oldStops.Load},
-		writer{"user", s.anna, false, 500 * time.Millisecond, s.oldStops.Load})
+	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
+		writer{"user", s.anna, false, 500 * time.Millisecond})
 	leader := s.Leader()
 	followers := s.Others(leader)
-	s.switchUnderLoad(followers[0], "")
+	s.switchTo(followers[0], "")
 	l.awaitAcks(4, 1)
 	s.checkMemberCalls(s.add(leader, []byte("asked for"), ""))
 	// The overwrites start only now, because checkMemberCalls collects their unpinned uploads.
 	awaitOverwrites, endOverwrites := s.startOverwrites()
 	move := func(program string, peers ...*Peer) {
 		for _, p := range peers {
-			s.switchUnderLoad(p, program)
+			s.switchTo(p, program)
 			l.awaitAcks(4, 1)
 			awaitOverwrites()
 		}
@@ -89,12 +83,6 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	l.end()
 	l.expectNoFailures()
 	return week
-}
-
-func (s *upgradeStory) switchUnderLoad(p *Peer, program string) {
-	s.oldStops.Store(p.program == s.old)
-	defer s.oldStops.Store(false)
-	s.switchTo(p, program)
 }
 
 // upgradeAgain upgrades one peer, restores its backup through an old peer, and upgrades the rest.
@@ -163,7 +151,7 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
 	}
-	s.user(upgraded).says("status", "Upgrade to 0.8 waits for ", old.Name)
+	s.user(upgraded).says("status", "Upgrade to 0.9 waits for ", old.Name)
 	s.user(old).must("status")
 }
 
@@ -191,7 +179,7 @@ func (c *Cluster) awaitUpgrade(p *Peer, ok func(api.Upgrade) bool) (u api.Upgrad
 // awaitRollbackPeriod waits until all members are upgraded, and returns the end of the week.
 func (s *upgradeStory) awaitRollbackPeriod() time.Time {
 	u := s.awaitUpgrade(s.stores[0], func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
-	s.admin.says("status", "a rollback to 0.7 works until "+u.RollbackUntil.Format(time.DateOnly))
+	s.admin.says("status", "a rollback to 0.8 works until "+u.RollbackUntil.Format(time.DateOnly))
 	s.admin.says("status --json", `"rollback_until"`)
 	return u.RollbackUntil
 }
@@ -211,9 +199,9 @@ func (s *upgradeStory) finish(earlier []byte) {
 		s.t.Errorf("a finish without the scope admin: %v", err)
 	}
 	for range 2 {
-		s.admin.expect(0, "The upgrade to 0.8 is finished", "upgrade", "finish")
+		s.admin.expect(0, "The upgrade to 0.9 is finished", "upgrade", "finish")
 	}
-	s.admin.says("audit", "finish the upgrade to release 0.8")
+	s.admin.says("audit", "finish the upgrade to release 0.9")
 	later, err := p.Do(http.MethodGet, "/backup")
 	if err != nil || bytes.Contains(later, []byte("member/upgrade")) {
 		s.t.Errorf("the backup has the finish, or has failed: %v", err)
@@ -230,7 +218,7 @@ func (s *upgradeStory) finish(earlier []byte) {
 // expectOldRefused rolls back a member, and starts a new peer of the old release. Both log the
 // reason, and the member gets no log entry.
 func (s *upgradeStory) expectOldRefused() {
-	const reason = "but the cluster has finished its upgrade to 0.8"
+	const reason = "but the cluster has finished its upgrade to 0.9"
 	p, back, stranger := s.stores[0], s.stores[2], s.prepare("stranger", 0, 1, 2)
 	s.Stop(back)
 	s.AwaitReady(p)
@@ -243,7 +231,7 @@ func (s *upgradeStory) expectOldRefused() {
 	if health(back) == nil || health(stranger) == nil {
 		s.t.Error("a peer of the old release is ready after the finish")
 	}
-	s.admin.says("status", back.Name+" runs release 0.7, "+reason)
+	s.admin.says("status", back.Name+" runs release 0.8, "+reason)
 	s.Stop(stranger)
 	s.switchTo(back, "")
 }

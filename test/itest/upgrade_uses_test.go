@@ -101,7 +101,7 @@ func (s *upgradeStory) useSharedName(label string, owner, editor *Peer) {
 }
 
 // changeCopies gives a name more copies, and drains a store, through a member of the previous
-// release. That member refuses both unless it recognizes all others as upgraded.
+// release.
 func (s *upgradeStory) changeCopies(old *Peer) {
 	name := fmt.Sprint("copies-", s.rounds)
 	cid := s.storeWithoutPin(name)

@@ -3,7 +3,7 @@
 package releases
 
 // Previous is the number of the latest past release.
-const Previous = "0.7"
+const Previous = "0.8"
 
 // Commit returns the commit of a past release, such as "0.3", and false for any other text.
 func Commit(number string) (string, bool) {
@@ -14,5 +14,6 @@ func Commit(number string) (string, bool) {
 // commits has the same rows as the table of releases in CONTRIBUTING.md.
 func commits() map[string]string {
 	return map[string]string{"0.1": "c2083a9", "0.2": "9726211", "0.3": "7bb47a7b",
-		"0.4": "b87e3a3d", "0.5": "066f3345", "0.6": "79f6643a", "0.7": "0df399cf"}
+		"0.4": "b87e3a3d", "0.5": "066f3345", "0.6": "79f6643a", "0.7": "0df399cf",
+		"0.8": "5db8667e"}
 }

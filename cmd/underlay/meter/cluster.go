@@ -89,8 +89,8 @@ func (to sink) alerts(all []api.Alert) {
 		byKind[a.Kind]++
 	}
 	for _, kind := range []string{api.AlertZones, api.AlertUnplaced, api.AlertDrain,
-		api.AlertSettings, api.AlertUpgrade, api.AlertRoom, api.AlertBackup, api.AlertLinks,
-		api.AlertSick, api.AlertSlow} {
+		api.AlertSettings, api.AlertRoom, api.AlertBackup, api.AlertLinks, api.AlertSick,
+		api.AlertSlow} {
 		to.gauge("underlay_cluster_alerts", float64(byKind[kind]),
 			"Alerts of underlay status about holders, room, backups, links and disks, by kind."+onLeader,
 			"kind", kind)

@@ -7,7 +7,7 @@ services:
       PROXY_AUTH_ADD: "false" # the peer checks credentials itself, and API clients have no session of Umbrel
 
   peer:
-    image: ghcr.io/underlay/underlay:0.8.0
+    image: ghcr.io/underlay/underlay:0.9.0
     user: "1000:1000"
     restart: on-failure
     stop_grace_period: 1m

@@ -2,7 +2,7 @@ manifestVersion: 1
 id: underlay
 category: files
 name: underlay
-version: "0.8.0"
+version: "0.9.0"
 tagline: Share files and websites over IPFS
 description: >-
   An IPFS node with a web console. Publish a file or a folder, and get a link that stays the same

@@ -48,7 +48,6 @@ func newRig(t *testing.T) rig {
 	l, err := Open(p, Options{names, objects.Buckets(), func() *policy.Policy { return rules }})
 	testkit.Must(t, err)
 	r := rig{newUpdater(l), t, authz.AsOperator(t.Context()), guard, make(map[string]string)}
-	r.must(p.FinishUpgrade(r.ctx))
 	r.access("POST", "tokens", `{"name":"admin","scopes":["admin"]}`)
 	return r
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/accounts"
-	"github.com/underlay/underlay/feature/mirrors"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -39,7 +38,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	if err != nil {
 		return none, err
 	}
-	if err := cmp.Or(mirrors.CheckUpgraded(ctx, l.state), l.checkNoRestore(ctx)); err != nil {
+	if err := cmp.Or(l.state.Barrier(ctx), l.checkNoRestore(ctx)); err != nil {
 		return none, err
 	}
 	next, err := l.newList(ctx, n, q.ListSelection)

@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -11,10 +10,6 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
-	"github.com/underlay/underlay/consensus/capability"
-	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
@@ -171,24 +166,13 @@ func TestRestore(t *testing.T) {
 	with := peertest.Backup(t, r.peer)
 	r.pin("b")
 	r.tick()
-	r.must(nil, r.peer.Pinset().Resources.Register(noFinish{&peertest.RepairProbe{OnRepair: func() {
+	r.must(nil, r.peer.Pinset().Resources.Register(&peertest.RepairProbe{OnRepair: func() {
 		r.refuses("all", api.ListRequest{}, 409, "")
 		r.expectQuiet()
-	}}}))
+	}}))
 	r.must(r.peer.Restore(r.ctx, with))
 	r.pin("c")
 	r.tick()
 	r.expect("all", "a", "c")
-
-	r.must(nil, records.Commit(r.ctx, r.state, pinset.DelValueOp(capability.FinishKey)))
-	r.refuses("all", api.ListRequest{}, 409, "upgrade")
-	if _, err := r.peer.Restore(r.ctx, with); err == nil || fault.Status(err) != 409 {
-		t.Errorf("a restore of a list during an upgrade: %v", err)
-	}
 	r.must(r.peer.Restore(r.ctx, without))
 }
-
-// noFinish is a resource that keeps its peer from finishing an upgrade.
-type noFinish struct{ *peertest.RepairProbe }
-
-func (noFinish) RepairOldData(context.Context) error { return errors.ErrUnsupported }

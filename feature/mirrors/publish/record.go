@@ -14,9 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/accounts"
-	"github.com/underlay/underlay/feature/mirrors"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/restore"
 )
@@ -156,13 +154,4 @@ func (l *Lists) BeforeHandOver(ctx context.Context, from, to string) error {
 	}
 	_, err := l.state.Transact(authz.AsSideEffect(ctx), halt, consensus.CommitOptions{})
 	return err
-}
-
-// CheckRestore implements sites.Lists.
-func (l *Lists) CheckRestore(ctx context.Context, from restore.Source) error {
-	refusal := mirrors.CheckUpgraded(ctx, l.state)
-	if refusal == nil {
-		return nil
-	}
-	return from.Values([]string{space.List}, func(string, []byte) error { return refusal })
 }

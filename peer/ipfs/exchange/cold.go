@@ -12,10 +12,6 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// UseColdReplies lets the exchange send replyCold and replyCannotRead while allowed returns true.
-// Members of release 0.7 do not know them.
-func (x *Exchange) UseColdReplies(allowed func() bool) { x.server.coldReplies.Store(&allowed) }
-
 // ColdReads returns Options.Cold.
 func (x *Exchange) ColdReads() *coldread.Reads { return x.cold }
 

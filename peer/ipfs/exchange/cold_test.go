@@ -49,16 +49,15 @@ func (p *slowPlace) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
 	return b, nil
 }
 
-func (n *node) usePlace(p *slowPlace, upgraded bool) *slowPlace {
+func (n *node) usePlace(p *slowPlace) *slowPlace {
 	p.Blockstore, n.server.blocks = n.store, p
-	n.UseColdReplies(func() bool { return upgraded })
 	return p
 }
 
 func TestColdBlocksAreReadTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, list := newSimulatedCluster(t, 2), makeBlocks(2*window, 100<<10)
-		place := nodes[1].usePlace(&slowPlace{delay: 2 * time.Second}, true)
+		place := nodes[1].usePlace(&slowPlace{delay: 2 * time.Second})
 		nodes[1].put(t, list...)
 		began, got := time.Now(), 0
 		all, err := nodes[0].GetBlocks(t.Context(), cidsOf(list))
@@ -77,7 +76,7 @@ func TestColdBlocksAreReadTogether(t *testing.T) {
 func TestHungPlaceDelaysNoOtherBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, cold, local := newSimulatedCluster(t, 2), makeBlocks(100, 256<<10), makeBlocks(1, 10)[0]
-		nodes[1].usePlace(&slowPlace{delay: time.Hour}, true)
+		nodes[1].usePlace(&slowPlace{delay: time.Hour})
 		nodes[1].put(t, append(cold, local)...)
 		var waiting sync.WaitGroup
 		for _, b := range cold {
@@ -125,7 +124,7 @@ func TestUnreadableBlockIsNotAbsent(t *testing.T) {
 			nodes, b := newSimulatedCluster(t, 3), makeBlocks(1, coldBytes)[0]
 			nodes[0].bitswap.add(b)
 			for _, n := range nodes[1:] {
-				n.usePlace(&slowPlace{fails: true}, true)
+				n.usePlace(&slowPlace{fails: true})
 			}
 			nodes[1].put(t, b)
 			if err := ask(t.Context(), nodes[0], b.Cid()); !errors.Is(err, packs.ErrCannotRead) ||
@@ -139,8 +138,8 @@ func TestUnreadableBlockIsNotAbsent(t *testing.T) {
 func TestAnotherMemberSendsAnUnreadableBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, list := newSimulatedCluster(t, 3), makeBlocks(10, coldBytes)
-		nodes[1].usePlace(&slowPlace{fails: true}, true)
-		nodes[2].usePlace(&slowPlace{delay: time.Second}, true)
+		nodes[1].usePlace(&slowPlace{fails: true})
+		nodes[2].usePlace(&slowPlace{delay: time.Second})
 		nodes[1].put(t, list...)
 		nodes[2].put(t, list...)
 		for _, b := range list { // each asks a random member first
@@ -151,28 +150,11 @@ func TestAnotherMemberSendsAnUnreadableBlock(t *testing.T) {
 	})
 }
 
-// Release 0.7 knows neither reply. It counts no absence if the stream ends.
-func TestColdBlocksBeforeTheUpgradeIsFinished(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes, b := newSimulatedCluster(t, 2), makeBlocks(1, coldBytes)[0]
-		place := nodes[1].usePlace(&slowPlace{}, false)
-		nodes[1].put(t, b)
-		get := request{kindGet, b.Cid()}
-		if a, err := nodes[1].server.replyTo(get, nil); a.kind != replyBlock || err != nil {
-			t.Errorf("a readable block: got a reply of kind %d, %v", a.kind, err)
-		}
-		place.fails = true
-		if a, err := nodes[1].server.replyTo(get, nil); err == nil {
-			t.Errorf("an unreadable block: got a reply of kind %d", a.kind)
-		}
-	})
-}
-
 func TestAnonymousVisitorsShareTheLimitOnMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes, list := newSimulatedCluster(t, 2), makeBlocks(300, coldBytes)
 		nodes[0].cold = coldread.New(nil, nil)
-		nodes[1].usePlace(&slowPlace{}, true)
+		nodes[1].usePlace(&slowPlace{})
 		nodes[1].put(t, list...)
 		began := time.Now()
 		all, err := nodes[0].GetBlocks(blocks.ForVisitor(t.Context()), cidsOf(list))

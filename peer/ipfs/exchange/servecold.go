@@ -18,22 +18,14 @@ import (
 // coldTimeout bounds the read of a cold block for a member, which waits a little longer.
 const coldTimeout = 10 * time.Second
 
-func (s *server) mayReplyCold() bool {
-	allowed := s.coldReplies.Load()
-	return allowed != nil && (*allowed)()
-}
-
-// replyToFailure returns the reply after a failed read or lookup. Without replyCannotRead the
-// stream ends, which a member of release 0.7 does not take for an absence either. After other
-// failures the block counts as absent, because the member may get it elsewhere.
-func (s *server) replyToFailure(err error) (reply, error) {
+// replyToFailure returns the reply after a failed read or lookup. Unless the block is unreadable or
+// slow, it counts as absent, because the member may get it elsewhere.
+func replyToFailure(err error) (reply, error) {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return reply{}, err
 	case !errors.Is(err, packs.ErrCannotRead) && !errors.Is(err, context.DeadlineExceeded):
 		return reply{kind: replyAbsent}, nil
-	case !s.mayReplyCold():
-		return reply{}, err
 	}
 	return reply{kind: replyCannotRead}, nil
 }

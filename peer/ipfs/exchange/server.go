@@ -43,8 +43,7 @@ type server struct {
 	storeOffers func(context.Context, []block.Block) // stores offered blocks
 	ctx         context.Context                      // cancelled by close
 	cancel      context.CancelFunc
-	local       context.Context             // ctx, for reads that refuse cold blocks
-	coldReplies atomic.Pointer[func() bool] // see Exchange.UseColdReplies
+	local       context.Context // ctx, for reads that refuse cold blocks
 	running     syncs.Gate
 	syncing     atomic.Bool // offered blocks are being synced
 
@@ -169,18 +168,15 @@ func (s *server) replyTo(r request, buffer []byte) (reply, error) {
 		if has && err == nil {
 			return reply{kind: replyPresent}, nil
 		}
-		return s.replyToFailure(cmp.Or(s.ctx.Err(), err))
+		return replyToFailure(cmp.Or(s.ctx.Err(), err))
 	}
 	a, err := s.readBlock(blocks.IntoBuffer(s.local, buffer), r.cid)
 	if !errors.Is(err, packs.ErrCold) {
 		return a, err
 	}
-	if !s.mayReplyCold() {
-		return s.readBlock(blocks.IntoBuffer(s.ctx, buffer), r.cid)
-	}
 	size, err := s.blocks.GetSize(s.ctx, r.cid)
 	if err != nil {
-		return s.replyToFailure(err)
+		return replyToFailure(err)
 	}
 	return reply{kind: replyCold, size: min(size, blocks.MaxSize)}, nil
 }
@@ -192,7 +188,7 @@ func (s *server) readBlock(ctx context.Context, c cid.Cid) (reply, error) {
 		return reply{}, err
 	}
 	if err != nil {
-		return s.replyToFailure(err)
+		return replyToFailure(err)
 	}
 	if blocks.CheckSize(c, len(block.RawData())) != nil {
 		return reply{kind: replyTooLarge}, nil

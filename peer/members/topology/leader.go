@@ -24,7 +24,7 @@ func (t Table) CheckLeader(m Member) error {
 	case !m.Voter:
 		return errors.New("it has no vote")
 	case m.Links == nil:
-		return errors.New("it does not answer this peer, or runs an older release")
+		return errors.New("it does not answer this peer")
 	case m.UnfitReason != "":
 		return errors.New(m.UnfitReason)
 	case !t.hasMajority(m.Reaches):

@@ -18,7 +18,7 @@ func TestSlowLogLosesTheLead(t *testing.T) {
 		"all are slow":         {[]time.Duration{900, 800, 700}, ""},
 		"a majority is slow":   {[]time.Duration{800, 800, 2}, ""},
 		"slower, but quick":    {[]time.Duration{30, 1, 1}, ""},
-		"a member of 0.6":      {[]time.Duration{800, 2, 0}, ""},
+		"an unknown speed":     {[]time.Duration{800, 2, 0}, ""},
 		"two of five are slow": {[]time.Duration{3000, 300, 2, 2, 2}, "cde"},
 	} {
 		var table Table

@@ -16,7 +16,7 @@ import (
 )
 
 // Data that is sealed under one label cannot be opened under another. keyLabel is for the key that
-// seals a backup's values and batches.
+// seals a backup's batches. Backups before format 7 have single values under valueLabel instead.
 const (
 	valueLabel = "backup value"
 	batchLabel = "backup batch"
@@ -34,7 +34,6 @@ const batchBytes = 256 << 10
 type SealingWriter struct {
 	Write   func(Value) error
 	SealKey func(label string, key []byte) []byte // with the cluster's secret
-	Batches bool                                  // false: one line for each value, for release 0.6
 
 	sealer     *seal.Sealer  // nil before the first confidential value
 	compressor *zstd.Encoder // nil before the first batch
@@ -49,24 +48,13 @@ func (w *SealingWriter) Add(v Value, confidential bool) error {
 			return err
 		}
 	}
-	switch {
-	case !confidential:
+	if !confidential {
 		return w.Write(v)
-	case w.Batches:
-		w.group = groupOf(v.Key)
-		w.batch = append(binary.AppendUvarint(w.batch, uint64(len(v.Key))), v.Key...)
-		w.batch = append(binary.AppendUvarint(w.batch, uint64(len(v.Data))), v.Data...)
-		return nil
 	}
-	plain, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	sealed, with, err := w.seal(valueLabel, plain)
-	if err != nil {
-		return err
-	}
-	return w.Write(Value{Sealed: sealed, With: with})
+	w.group = groupOf(v.Key)
+	w.batch = append(binary.AppendUvarint(w.batch, uint64(len(v.Key))), v.Key...)
+	w.batch = append(binary.AppendUvarint(w.batch, uint64(len(v.Data))), v.Data...)
+	return nil
 }
 
 // groupOf returns the first two parts of a key, which name a bucket.
@@ -86,7 +74,7 @@ func (w *SealingWriter) Flush() (err error) {
 			return err
 		}
 	}
-	sealed, with, err := w.seal(batchLabel, w.compressor.EncodeAll(w.batch, nil))
+	sealed, with, err := w.seal(w.compressor.EncodeAll(w.batch, nil))
 	if err != nil {
 		return err
 	}
@@ -94,8 +82,8 @@ func (w *SealingWriter) Flush() (err error) {
 	return w.Write(Value{Batch: sealed, With: with})
 }
 
-// seal seals data. The first call also returns the backup's sealed key.
-func (w *SealingWriter) seal(label string, plain []byte) (sealed, with []byte, err error) {
+// seal seals a batch. The first call also returns the backup's sealed key.
+func (w *SealingWriter) seal(plain []byte) (sealed, with []byte, err error) {
 	if w.sealer == nil {
 		key := make([]byte, seal.KeyLen)
 		_, _ = rand.Read(key) // never fails
@@ -104,7 +92,7 @@ func (w *SealingWriter) seal(label string, plain []byte) (sealed, with []byte, e
 			return nil, nil, err
 		}
 	}
-	return w.sealer.Seal(label, plain), with, nil
+	return w.sealer.Seal(batchLabel, plain), with, nil
 }
 
 // Opening returns a Visitor.Value for one pass over a backup, which passes the plain values to f.

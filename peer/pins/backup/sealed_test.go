@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// Sealed values come back in their order, with or without batches. A batch has one bucket's.
+// Sealed values come back in their order. A batch has one bucket's.
 func TestSealedValues(t *testing.T) {
 	secret, err := seal.New(make([]byte, seal.KeyLen))
 	testkit.Must(t, err)
@@ -24,29 +24,24 @@ func TestSealedValues(t *testing.T) {
 	}
 	values = append(values, Value{Key: "object/private2/empty", Data: []byte{}},
 		Value{Key: "object/public/a", Data: []byte("a")}, Value{Key: "private", Data: []byte("last")})
-	for batches, want := range map[bool]struct{ lines, mostBytes int }{
-		false: {len(values), 500 * objects}, true: {7, 20 * objects}} {
-		var file bytes.Buffer
-		testkit.Must(t, Write(&file, Source{Pins: func(func(Pin) error) error { return nil },
-			Values: func(write func(Value) error) error {
-				w := &SealingWriter{Write: write, SealKey: secret.Seal, Batches: batches}
-				for _, v := range values {
-					testkit.Must(t, w.Add(v, strings.Contains(v.Key, "private")))
-				}
-				return w.Flush()
-			}}))
-		text := file.String()
-		if strings.Contains(text, "private") || strings.Contains(text, `"batch"`) != batches ||
-			len(text) > want.mostBytes {
-			t.Errorf("batches %t: the file has %d bytes: %.300s", batches, len(text), text)
-		}
-		var got []Value
-		summary, err := Read(&file, Visitor{Value: Opening(secret.Open, func(v Value) error {
-			got = append(got, v)
-			return nil
-		})})
-		if err != nil || !reflect.DeepEqual(got, values) || summary.Values != want.lines {
-			t.Errorf("batches %t: read %d values from %d lines: %v", batches, len(got), summary.Values, err)
-		}
+	var file bytes.Buffer
+	testkit.Must(t, Write(&file, Source{Pins: func(func(Pin) error) error { return nil },
+		Values: func(write func(Value) error) error {
+			w := &SealingWriter{Write: write, SealKey: secret.Seal}
+			for _, v := range values {
+				testkit.Must(t, w.Add(v, strings.Contains(v.Key, "private")))
+			}
+			return w.Flush()
+		}}))
+	if text := file.String(); strings.Contains(text, "private") || len(text) > 20*objects {
+		t.Errorf("the file has %d bytes: %.300s", len(text), text)
+	}
+	var got []Value
+	summary, err := Read(&file, Visitor{Value: Opening(secret.Open, func(v Value) error {
+		got = append(got, v)
+		return nil
+	})})
+	if err != nil || !reflect.DeepEqual(got, values) || summary.Values != 7 {
+		t.Errorf("read %d values from %d lines: %v", len(got), summary.Values, err)
 	}
 }

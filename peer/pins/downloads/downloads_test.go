@@ -202,7 +202,7 @@ func TestHoldersShareDownloads(t *testing.T) {
 		}, 1, blockCount * time.Second},
 		{"busy", 3, func(c *cluster) { c.first.busy = true }, 1, 0},
 		{"full", 3, func(c *cluster) { c.first.full = true }, 2, time.Second},
-		{"earlier release", 3, func(c *cluster) { _ = c.first.Close() }, 2, 0},
+		{"not serving", 3, func(c *cluster) { _ = c.first.Close() }, 2, 0},
 		{"dead", 3, func(c *cluster) { time.AfterFunc(soon, func() { _ = c.first.host.Close() }) }, 2, 0},
 		{"frozen", 3, func(c *cluster) {
 			time.AfterFunc(soon, func() { c.setLinks(sim.Link{Blocked: true}) })

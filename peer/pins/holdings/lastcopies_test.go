@@ -20,7 +20,7 @@ func TestUnfinishedHolderMayHaveACopy(t *testing.T) {
 		{"it checks its copy", reconcile.AwaitReply{Unchecked: true}, true},
 		{"it has just finished", reconcile.AwaitReply{Held: true}, true},
 		{"it has missed a block", reconcile.AwaitReply{Missing: true}, false},
-		{"an earlier release is fetching", reconcile.AwaitReply{Blocks: 1}, false},
+		{"it is fetching", reconcile.AwaitReply{Blocks: 1}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			here, there := connectedHosts(t)

@@ -116,8 +116,6 @@ func TestHolderThatSaysGone(t *testing.T) {
 		acked bool
 	}{
 		{name: "it holds the pin", says: reconcile.AwaitReply{Held: true}, acked: true},
-		{name: "an earlier release cannot read the pin",
-			says: reconcile.AwaitReply{Gone: true, Error: "input/output error"}},
 		{name: "the pin has not changed", says: gone},
 		{name: "the pin was removed", says: gone, acked: true,
 			then: func(pin clusterapi.Pin, _ peer.ID) pinset.Op { return pinset.UnpinOp(pin.Cid) }},

@@ -208,7 +208,7 @@ func (p *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []Cop
 			return CopyReply{Copy: Held}
 		case reply.Full:
 			return CopyReply{Copy: Full}
-		case reply.Gone && reply.Error == "":
+		case reply.Gone:
 			return CopyReply{Copy: Unlisted}
 		case !reply.Missing:
 			return CopyReply{Blocks: reply.Blocks}

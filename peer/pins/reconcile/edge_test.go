@@ -8,8 +8,8 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// An edge keeps a copy only until others confirm theirs. It never says Gone about a pin that a
-// member of an earlier release expects there, because that one would acknowledge the pin.
+// An edge keeps a copy only until others confirm theirs. It never says Gone about a pin that
+// names it or every peer.
 func TestEdgeGivesUpEveryCopy(t *testing.T) {
 	for name, c := range map[string]struct {
 		pin           func(tree) clusterapi.Pin
