@@ -53,6 +53,9 @@ func TestColdPacksSurviveARollback(t *testing.T) {
 	previous, c := Previous(t), startStoredCold(t, "0.8")
 	added, content := c.useStoredCold(t)
 	c.switchAll(previous, c.Peers...)
-	c.expectAnswers(t)
+	stored := readAnswers(t, filepath.Join(c.Dir, "answers.txt"))["content"]
+	for _, p := range c.Peers {
+		Eventually(t, time.Minute, func() error { return p.hasContent(stored) })
+	}
 	c.expectEverywhere(added, content)
 }
