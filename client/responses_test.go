@@ -6,17 +6,19 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // FuzzAnswers checks that malformed events and statuses become errors, and that valid ones keep
 // their JSON.
 func FuzzAnswers(f *testing.F) {
-	f.Add([]byte("event: start\ndata: {\"index\":7,\"type\":\"start\"}\n\n: beat\n\nid: 8-1\nevent: " +
+	fuzztest.Add(f, []byte("event: start\ndata: {\"index\":7,\"type\":\"start\"}\n\n: beat\n\nid: 8-1\nevent: "+
 		"pinned\ndata: {\"id\":\"8-1\",\ndata: \"cid\":\"bafk\"}\n\n"))
-	f.Add([]byte("event: error\ndata: {\"message\":\"the peer stops\"}\n\n"))
-	f.Add([]byte("data: {\n\n"))
-	f.Add([]byte("data: {\"name\":\"stop here\"}\n\ndata: {}\n\n"))
-	f.Add(
+	fuzztest.Add(f, []byte("event: error\ndata: {\"message\":\"the peer stops\"}\n\n"))
+	fuzztest.Add(f, []byte("data: {\n\n"))
+	fuzztest.Add(f, []byte("data: {\"name\":\"stop here\"}\n\ndata: {}\n\n"))
+	fuzztest.Add(f,
 		[]byte(
 			`{"cid":"bafk","name":"n","peer_map":{"12D3":{"peername":"a","status":"pinned","timestamp":"2026-01-02T03:04:05Z"}}}`))
 	c, err := New(Options{URL: "http://127.0.0.1:9095"})

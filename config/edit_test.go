@@ -3,6 +3,8 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestSetKeepsAllOtherLines(t *testing.T) {
@@ -70,8 +72,8 @@ ipfs: {Import: {CidVersion: 1}}
 }
 
 func FuzzSet(f *testing.F) {
-	f.Add("cluster:\n  peers:\n    - a:1\n  voters: 3\n")
-	f.Add("name: x\rcluster.peers: [b:1]\r\n")
+	fuzztest.Add(f, "cluster:\n  peers:\n    - a:1\n  voters: 3\n")
+	fuzztest.Add(f, "name: x\rcluster.peers: [b:1]\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		before, err := Document{"own.yaml", []byte(text)}.Read(nil)
 		want := before

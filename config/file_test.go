@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestFileWithNothing(t *testing.T) {
@@ -177,7 +179,7 @@ func FuzzParse(f *testing.F) {
 		"---\n---\n", "<<: {name: x}\n", "name: \"\\u2028\"\n", "cluster: {tags: {'': x}}\n",
 		"ipfs: {a.b: {c: 1}, a: {b.c: 2}}\n", `name: "\_2028"`,
 	} {
-		f.Add([]byte(seed))
+		fuzztest.Add(f, []byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		first, ok := parseForFuzz(data)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -55,8 +56,8 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 
 // FuzzForwarded checks that a message is refused, or reads the same after it is written again.
 func FuzzForwarded(f *testing.F) {
-	f.Add(forwardedCodec().Append(nil, forwardedEntry{[]byte("entry"), []string{"a", ""}}))
-	f.Add(proposalCodec().Append(nil, proposal{300, []byte{1}, true}))
+	fuzztest.Add(f, forwardedCodec().Append(nil, forwardedEntry{[]byte("entry"), []string{"a", ""}}))
+	fuzztest.Add(f, proposalCodec().Append(nil, proposal{300, []byte{1}, true}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		testkit.CheckCodecRoundTrip(t, "entry", raw, forwardedCodec())
 		testkit.CheckCodecRoundTrip(t, "proposal", raw, proposalCodec())

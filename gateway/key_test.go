@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/gatewayconf"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -132,8 +133,8 @@ func TestStaysHere(t *testing.T) {
 
 // No key stays in the query, and no other parameter leaves it.
 func FuzzMoveKeys(f *testing.F) {
-	f.Add("a=b&gatewayKey=c&&d")
-	f.Add("pinataGatewayToken&x=gatewayKey=")
+	fuzztest.Add(f, "a=b&gatewayKey=c&&d")
+	fuzztest.Add(f, "pinataGatewayToken&x=gatewayKey=")
 	f.Fuzz(func(t *testing.T, query string) {
 		r := &http.Request{URL: &url.URL{RawQuery: query}, Header: http.Header{}}
 		keys := moveKeys(r)

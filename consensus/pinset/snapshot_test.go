@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -241,9 +242,9 @@ func FuzzStream(f *testing.F) {
 		w.record([]byte("p"+strings.Repeat("x", 300)), nil), w.finish()); err != nil {
 		f.Fatal(err)
 	}
-	f.Add(b.Bytes())
-	f.Add(b.Bytes()[:20])
-	f.Add([]byte(streamMagic))
+	fuzztest.Add(f, b.Bytes())
+	fuzztest.Add(f, b.Bytes()[:20])
+	fuzztest.Add(f, []byte(streamMagic))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := newStreamReader(bytes.NewReader(data))
 		n := 0

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -13,22 +14,23 @@ import (
 // themselves, refused ones match ErrCorrupt.
 func FuzzDecode(f *testing.F) {
 	good := goldenEntry(f)
-	f.Add(good)
-	f.Add(goldenValues(f))
-	f.Add(goldenCharges(f))
-	f.Add(goldenRecount(f))
-	f.Add(goldenRequire(f))
-	f.Add(good[:len(good)-1])
-	f.Add(EncodeEntry(ClientID{}, 0))
-	f.Add([]byte{entryVersion})
+	fuzztest.Add(f, good)
+	fuzztest.Add(f, goldenValues(f))
+	fuzztest.Add(f, goldenCharges(f))
+	fuzztest.Add(f, goldenRecount(f))
+	fuzztest.Add(f, goldenRequire(f))
+	fuzztest.Add(f, good[:len(good)-1])
+	fuzztest.Add(f, EncodeEntry(ClientID{}, 0))
+	fuzztest.Add(f, []byte{entryVersion})
 	pin, err := PinOp(pintest.Full(f)).payload()
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(appendStored(nil, 7, pin))
-	f.Add(appendStored(nil, 1<<40, []byte("value")))
-	f.Add(encodeOutcome(outcome{index: 300, packed: packResults([]byte{resultOK, resultNotFound})}))
-	f.Add(outcomeKey(ClientID{1, 2}, 3))
+	fuzztest.Add(f, appendStored(nil, 7, pin))
+	fuzztest.Add(f, appendStored(nil, 1<<40, []byte("value")))
+	fuzztest.Add(f, encodeOutcome(outcome{index: 300,
+		packed: packResults([]byte{resultOK, resultNotFound})}))
+	fuzztest.Add(f, outcomeKey(ClientID{1, 2}, 3))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		same := func(what string, err error, again func() []byte) {
 			if err != nil && !errors.Is(err, ErrCorrupt) {

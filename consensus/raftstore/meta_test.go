@@ -6,6 +6,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // framed returns a meta file with the given content and a valid checksum.
@@ -23,9 +25,9 @@ func FuzzMeta(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(good)
-	f.Add(good[frameHeader:bytes.IndexByte(good[frameHeader:], 0)])
-	f.Add(
+	fuzztest.Add(f, good)
+	fuzztest.Add(f, good[frameHeader:bytes.IndexByte(good[frameHeader:], 0)])
+	fuzztest.Add(f,
 		[]byte(
 			`{"Log":{"NextSegmentID":2,"Segments":[{"ID":1,"BaseIndex":1,"CreateTime":"2026-01-02T03:04:05Z"}]},"Stable":null}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {

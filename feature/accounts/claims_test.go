@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit/oidctest"
 )
 
@@ -182,9 +183,9 @@ func TestUserInfoResponses(t *testing.T) {
 
 // FuzzClaims checks that only a configured group grants scopes, and that refusals are fit to show.
 func FuzzClaims(f *testing.F) {
-	f.Add(`{"a": {"b.c": ["ops"]}}`, `{"email": "ops", "email_verified": false}`)
-	f.Add(`{"_claim_names": {"a": "src1"}}`, `{"a.b": {"c": [1, {}, "\u202e"]}}`)
-	f.Add(`{"\n": {"": {"x": {"y": 1}}}}`, `{"email_verified": {}}`)
+	fuzztest.Add(f, `{"a": {"b.c": ["ops"]}}`, `{"email": "ops", "email_verified": false}`)
+	fuzztest.Add(f, `{"_claim_names": {"a": "src1"}}`, `{"a.b": {"c": [1, {}, "\u202e"]}}`)
+	fuzztest.Add(f, `{"\n": {"": {"x": {"y": 1}}}}`, `{"email_verified": {}}`)
 	p := newProvider(OIDC{Issuer: "https://a.example", GroupsClaim: "a.b.c",
 		Groups: map[string]access.Scopes{"ops": access.Admin}})
 	f.Fuzz(func(t *testing.T, token, info string) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // FuzzEntrance checks that only health routes are open under any spelling, and that only the right
@@ -16,12 +17,12 @@ import (
 func FuzzEntrance(f *testing.F) {
 	for _, path := range []string{"/health", "/health/", "//health", "health", "/api/v0/cat", "*", "",
 		"/pins/%2e%2e/x", "/api/v0/pin/ls/../../config"} {
-		f.Add("GET", path, "")
-		f.Add("POST", path, "Bearer ")
+		fuzztest.Add(f, "GET", path, "")
+		fuzztest.Add(f, "POST", path, "Bearer ")
 	}
 	for _, header := range []string{"Bearer ul_", "Basic ", "Basic Og==", "Basic YTo=", "bearer\x00",
 		"Bearer " + newToken()} {
-		f.Add("GET", "/id", header)
+		fuzztest.Add(f, "GET", "/id", header)
 	}
 	r := newRigs(f, 1, withAdmin)[0]
 	f.Fuzz(func(t *testing.T, method, path, header string) {
@@ -54,7 +55,7 @@ func FuzzWish(f *testing.F) {
 		`{"name": "a", "scopes": null}`,
 		`{"name": "a", "scopes": ["read"], "expires": "2100-01-01T00:00:00Z"}`,
 		`{"name": "a", "scopes": ["read"], "expire_in": "1h"}`} {
-		f.Add(seed)
+		fuzztest.Add(f, seed)
 	}
 	r := newRigs(f, 1, withAdmin)[0]
 	f.Fuzz(func(t *testing.T, body string) {

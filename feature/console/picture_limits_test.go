@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -61,8 +62,8 @@ func TestCostlyImagesAreRefusedByTheirHeader(t *testing.T) {
 }
 
 func FuzzImageHeader(f *testing.F) {
-	f.Add(pngHeader(1, 1, 16, 1))
-	f.Add(jpegHeader(f, 0xc2, 6000, 4000, 0x22))
+	fuzztest.Add(f, pngHeader(1, 1, 16, 1))
+	fuzztest.Add(f, jpegHeader(f, 0xc2, 6000, 4000, 0x22))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		size, format, err := image.DecodeConfig(bytes.NewReader(file))
 		if err == nil && bytesPerPixel(file, format, size.ColorModel) < 1 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -63,7 +64,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 
 func FuzzRequest(f *testing.F) {
 	for text := range sources() {
-		f.Add(text, "2/5")
+		fuzztest.Add(f, text, "2/5")
 	}
 	f.Fuzz(func(t *testing.T, source, part string) {
 		var s settings
@@ -81,7 +82,7 @@ func FuzzRequest(f *testing.F) {
 // Whatever the links of a block say, its pieces have a place on the ring and a valid name.
 func FuzzOpen(f *testing.F) {
 	root, _, _ := testkit.Tree(f, "seed")
-	f.Add(root.RawData(), uint8(100))
+	fuzztest.Add(f, root.RawData(), uint8(100))
 	f.Fuzz(func(t *testing.T, data []byte, start uint8) {
 		node, err := merkledag.DecodeProtobuf(data)
 		if err != nil {

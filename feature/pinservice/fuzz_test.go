@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // FuzzRecord checks that a record is refused, or encoded again without a change.
@@ -19,7 +20,7 @@ func FuzzRecord(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(data)
+	fuzztest.Add(f, data)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, err := decodeRecord(pinset.Value{Key: r.key(), Data: data})
 		if err != nil {
@@ -44,11 +45,11 @@ func FuzzRecord(f *testing.F) {
 func FuzzRequest(f *testing.F) {
 	for _, q := range []string{"cid=bafkqabtjnzwgs3tf,QmX&limit=3", "name=a&match=iexact",
 		`meta={"a":"b"}&before=2020-07-27T17:32:28.5Z`} {
-		f.Add(q, "")
+		fuzztest.Add(f, q, "")
 	}
-	f.Add("",
+	fuzztest.Add(f, "",
 		`{"cid":"bafkqabtjnzwgs3tf","name":"n","origins":["/ip4/192.0.2.1/tcp/1/p2p/12D3KooWBdmLJjhpgJ9KZgLM3f894ff9xyBfPvPjFNn7MKJpyrC2"],"meta":{"k":"v"}}`)
-	f.Add("", `{"cid":null,"meta":{"k":null}} {}`)
+	fuzztest.Add(f, "", `{"cid":null,"meta":{"k":null}} {}`)
 	f.Fuzz(func(t *testing.T, query, body string) {
 		checkQuery(t, query)
 		checkBody(t, body)

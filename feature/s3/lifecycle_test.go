@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 const day = "<Expiration><Days>1</Days></Expiration>"
@@ -81,7 +83,7 @@ func TestRulesAreAppliedOrRefused(t *testing.T) {
 }
 
 func FuzzParseRules(f *testing.F) {
-	f.Add(document(day))
+	fuzztest.Add(f, document(day))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		rules, _ := parseRules(data)
 		for _, r := range rules {

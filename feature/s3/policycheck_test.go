@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 const denial = `{"Effect":"Deny","Principal":"*","Action":"s3:GetObject",` +
@@ -96,7 +98,7 @@ func TestWidestDenial(t *testing.T) {
 }
 
 func FuzzCheckPolicy(f *testing.F) {
-	f.Add([]byte(`{"Statement":[` + when("Bool", "aws:SecureTransport", "false") + "]}"))
+	fuzztest.Add(f, []byte(`{"Statement":[`+when("Bool", "aws:SecureTransport", "false")+"]}"))
 	f.Fuzz(func(t *testing.T, policy []byte) {
 		widestDenial(policy, "b")
 		if listed, err := rewritePolicy(policy, expandWildcard); err == nil && !json.Valid(listed) {

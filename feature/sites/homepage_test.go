@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestParseHomePage(t *testing.T) {
@@ -25,7 +27,7 @@ func TestParseHomePage(t *testing.T) {
 }
 
 func FuzzParseHomePage(f *testing.F) {
-	f.Add(`<title>A</title><script type="module" src="/a.js"></script><p>text`)
+	fuzztest.Add(f, `<title>A</title><script type="module" src="/a.js"></script><p>text`)
 	f.Fuzz(func(t *testing.T, text string) {
 		page := parseHomePage([]byte(text))
 		if page.absolute != "" && page.absolute[0] != '/' || strings.Contains(page.title, "\n") {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestAccepted(t *testing.T) {
@@ -33,7 +35,7 @@ func TestAccepted(t *testing.T) {
 }
 
 func FuzzParseAccepted(f *testing.F) {
-	f.Add("br;q=0.5, *;q=1e9, identity;q=-1")
+	fuzztest.Add(f, "br;q=0.5, *;q=1e9, identity;q=-1")
 	f.Fuzz(func(t *testing.T, header string) {
 		for _, c := range All() {
 			if w := ParseAccepted([]string{header}).Weight(c); !(w >= 0 && w <= 1) {

@@ -1,10 +1,14 @@
 package content
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
+)
 
 // Ranges lie within the file, and together are not larger than it.
 func FuzzRanges(f *testing.F) {
-	f.Add("bytes=0-1, -3,9-,99999999999999999999-", uint32(10))
+	fuzztest.Add(f, "bytes=0-1, -3,9-,99999999999999999999-", uint32(10))
 	f.Fuzz(func(t *testing.T, header string, size uint32) {
 		parts, _ := parseRanges(header, int64(size))
 		left := int64(size)

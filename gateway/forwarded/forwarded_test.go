@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 var everyHeader = []string{For, Host, Proto, Standard}
@@ -169,7 +171,7 @@ func TestClientsAreCountedByNetwork(t *testing.T) {
 func key(addr string) netip.Addr { return Client{Addr: netip.MustParseAddr(addr)}.Key() }
 
 func FuzzHeaders(f *testing.F) {
-	f.Add("1.1.1.1, [2001:db8::7]:4433", "a.example", `for="[2001:db8::7]";host=x`)
+	fuzztest.Add(f, "1.1.1.1, [2001:db8::7]:4433", "a.example", `for="[2001:db8::7]";host=x`)
 	o := Options{prefixes("10.0.0.0/8"), everyHeader}
 	f.Fuzz(func(t *testing.T, addresses, host, standard string) {
 		got := pass(o, "10.0.0.1:5", For+": "+addresses, Host+": "+host, Standard+": "+standard)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // The rules of a list are in force, whatever comes before them. Each fault is reported with its
@@ -100,7 +102,7 @@ func TestListInUTF16(t *testing.T) {
 func FuzzReadList(f *testing.F) {
 	for _, above := range []string{"name: a\n---", "\ufeff", "---", "a: [\n\n---\nb\n", "+//x\n//",
 		"/*", "\xff\xfe"} {
-		f.Add([]byte(above))
+		fuzztest.Add(f, []byte(above))
 	}
 	c := rawCID("denied")
 	f.Fuzz(func(t *testing.T, above []byte) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // noFiles is a website without files.
@@ -230,7 +232,7 @@ func TestHashedNames(t *testing.T) {
 // No path leads a rule for the own host to another one, the index loses no rule, and no header has
 // several lines.
 func FuzzRules(f *testing.F) {
-	f.Add("/a/:b/* /:splat?:b 302!\n/*\n X: :splat\n ! X", "a/b//c")
+	fuzztest.Add(f, "/a/:b/* /:splat?:b 302!\n/*\n X: :splat\n ! X", "a/b//c")
 	f.Fuzz(func(t *testing.T, text, path string) {
 		path = pathOf("/./"+path, noHost)
 		Check(RedirectsFile, []byte(text))

@@ -9,6 +9,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func noise(bytes int) []byte {
@@ -68,7 +70,7 @@ func TestMixedLengths(t *testing.T) {
 }
 
 func FuzzSums(f *testing.F) {
-	f.Add([]byte("content"), []byte{0, 55, 56, 63, 64, 119, 120, 255})
+	fuzztest.Add(f, []byte("content"), []byte{0, 55, 56, 63, 64, 119, 120, 255})
 	f.Fuzz(func(t *testing.T, content, sizes []byte) {
 		sizes = sizes[:min(len(sizes), 3*Lanes)]
 		lengths := make([]int, len(sizes))

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // Caches keep tags for years, so their values are fixed here.
@@ -29,9 +31,9 @@ func TestAllFormsShareATag(t *testing.T) {
 
 // Every path has a short, valid header, and its own rule purges it.
 func FuzzTags(f *testing.F) {
-	f.Add("/ipfs/bafkqaaa" + strings.Repeat("/a", 300))
-	f.Add("/ipns/Café, 1.example/x")
-	f.Add("//QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPBdG")
+	fuzztest.Add(f, "/ipfs/bafkqaaa"+strings.Repeat("/a", 300))
+	fuzztest.Add(f, "/ipns/Café, 1.example/x")
+	fuzztest.Add(f, "//QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPBdG")
 	plain := regexp.MustCompile(`^([0-9a-f,]|underlay(-named|-more)?)*$`)
 	f.Fuzz(func(t *testing.T, path string) {
 		h := http.Header{}

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestRetryAfter(t *testing.T) {
@@ -30,7 +32,7 @@ func TestRetryAfter(t *testing.T) {
 
 func FuzzRetryAfter(f *testing.F) {
 	for _, seed := range []string{"", "60", "-1", "9999999999999", "Tue, 29 Dec 2099 03:00:00 GMT"} {
-		f.Add(seed, "Mon, 01 Jan 0001 00:00:00 GMT")
+		fuzztest.Add(f, seed, "Mon, 01 Jan 0001 00:00:00 GMT")
 	}
 	f.Fuzz(func(t *testing.T, value, date string) {
 		h := http.Header{"Retry-After": {value}, "Date": {date}}

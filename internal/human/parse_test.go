@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestParseSize(t *testing.T) {
@@ -113,7 +115,7 @@ func TestParsersReadWhatIsWritten(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{"10 GiB", "1d 12h", "2030-01-31 12:00", "-1.5w", "1e9",
 		"99999999w"} {
-		f.Add(text)
+		fuzztest.Add(f, text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		size, err := ParseSize(text)

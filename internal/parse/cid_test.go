@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 const (
@@ -64,7 +66,7 @@ func TestCIDInEveryForm(t *testing.T) {
 func FuzzPath(f *testing.F) {
 	for _, text := range []string{v0, "ipfs://" + v1 + "/a", "http://" + v1 + ".ipfs.localhost/a",
 		v1 + " recursive x", "/ipns/a.b/%zz"} {
-		f.Add(text)
+		fuzztest.Add(f, text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		p, err := Path(text)

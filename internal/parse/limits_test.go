@@ -13,6 +13,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multibase"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestLargestCIDFitsInEveryBase(t *testing.T) {
@@ -44,10 +46,10 @@ func TestLongWordsAreNotDecoded(t *testing.T) {
 
 func FuzzJSONDepth(f *testing.F) {
 	for _, depth := range []int{1, MaxDepth, MaxDepth + 1} {
-		f.Add(strings.Repeat("[", depth) + `"\"[[{\\"` + strings.Repeat("]", depth))
-		f.Add(strings.Repeat(`{"]":`, depth) + "1" + strings.Repeat("}", depth))
+		fuzztest.Add(f, strings.Repeat("[", depth)+`"\"[[{\\"`+strings.Repeat("]", depth))
+		fuzztest.Add(f, strings.Repeat(`{"]":`, depth)+"1"+strings.Repeat("}", depth))
 	}
-	f.Add("[" + strings.Repeat("[],", MaxDepth) + "1]")
+	fuzztest.Add(f, "["+strings.Repeat("[],", MaxDepth)+"1]")
 	f.Fuzz(func(t *testing.T, text string) {
 		err := CheckJSONDepth(text)
 		if !json.Valid([]byte(text)) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestPinLine(t *testing.T) {
@@ -33,7 +34,7 @@ func TestPinLine(t *testing.T) {
 }
 
 func FuzzPinLine(f *testing.F) {
-	f.Add(`{"name":"a","cid":{"/":"z2"},"origins":[1,null]}`)
+	fuzztest.Add(f, `{"name":"a","cid":{"/":"z2"},"origins":[1,null]}`)
 	f.Fuzz(func(t *testing.T, line string) {
 		// The spaces make the line long enough to be decoded.
 		err := parse.CheckPinLine([]byte(line + strings.Repeat(" ", parse.MaxID+1)))

@@ -11,6 +11,7 @@ import (
 	"github.com/ipld/go-ipld-prime/codec/dagcbor"
 	"github.com/ipld/go-ipld-prime/traversal"
 
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/providertest"
 )
@@ -24,7 +25,7 @@ func FuzzLinks(f *testing.F) {
 	testkit.Must(f, err)
 	for _, seed := range [][]byte{object, object[:20], content.File(3).RawData(),
 		content.Sharded(30).RawData()} {
-		f.Add(seed)
+		fuzztest.Add(f, seed)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, scope := range []Scope{Depth(2), Listing, Entity(1, -2),

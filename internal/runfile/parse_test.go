@@ -3,13 +3,15 @@ package runfile
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // FuzzParse checks that a file is only accepted with an API, and survives being written again.
 func FuzzParse(f *testing.F) {
-	f.Add([]byte(`{"name":"one","data_dir":"/1","api":"http://127.0.0.1:1","pid":1,"cluster":"c"}`))
-	f.Add([]byte(`{"api":1}`))
-	f.Add([]byte(`null`))
+	fuzztest.Add(f, []byte(`{"name":"one","data_dir":"/1","api":"http://127.0.0.1:1","pid":1,"cluster":"c"}`))
+	fuzztest.Add(f, []byte(`{"api":1}`))
+	fuzztest.Add(f, []byte(`null`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		p, ok := parse(raw)
 		if !ok {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // Members of other releases depend on these bytes.
@@ -48,13 +50,13 @@ func (anonymousConn) RemotePeer() peer.ID { return "" }
 // no input makes either end of a stream panic or hang.
 func FuzzFrames(f *testing.F) {
 	kind, body := failureFrame(syscall.ENOSPC)
-	f.Add(frame{kind, 1, body}.append(frame{kindPart, 1, []byte("part")}.append(nil)))
-	f.Add(frame{kindReply, 1, nil}.append(frame{kindRefusal, 1, nil}.append(nil)))
+	fuzztest.Add(f, frame{kind, 1, body}.append(frame{kindPart, 1, []byte("part")}.append(nil)))
+	fuzztest.Add(f, frame{kindReply, 1, nil}.append(frame{kindRefusal, 1, nil}.append(nil)))
 	for _, name := range []string{"m", "f", "unknown"} {
 		first := frame{kindCall, 1, callBody(name, JSON[int](), 7)}.append(nil)
-		f.Add(frame{kindCancel, 1, nil}.append(frame{kindCredit, 1, nil}.append(first)))
+		fuzztest.Add(f, frame{kindCancel, 1, nil}.append(frame{kindCredit, 1, nil}.append(first)))
 	}
-	f.Add([]byte("\x01\x01\xff\xff\xff\xff\x0f"))
+	fuzztest.Add(f, []byte("\x01\x01\xff\xff\xff\xff\x0f"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if first, err := readFrame(bufio.NewReader(bytes.NewReader(raw))); err == nil {
 			again, err := readFrame(bufio.NewReader(bytes.NewReader(first.append(nil))))

@@ -1,16 +1,12 @@
 #!/usr/bin/env bash
 # Runs every fuzz target of the module for SECONDS each, two at a time. If that would take longer
-# than TOTAL seconds, the build included, each one gets less. Usage: fuzz.sh SECONDS TOTAL [PARTS]
-#
-# With PARTS it runs only that fraction of the packages, because building them takes most of the
-# time. The commit's hash chooses the part.
+# than TOTAL seconds, the build included, each one gets less. Usage: fuzz.sh SECONDS TOTAL
 #
 # go test -fuzz instruments all dependencies, which takes minutes with kubo. This script instruments
-# only the packages of this module, because they have the parsers under test. With PARTS it
-# instruments only the package of each target, and takes all others from the usual build.
+# only the packages of this module, because they have the parsers under test.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-each=$1 total=$2 parts=${3:-1}
+each=$1 total=$2
 module=$(go list -m)
 corpus=$(go env GOCACHE)/fuzz # the cache of go test
 bin=$(mktemp -d)
@@ -45,14 +41,10 @@ fuzz() {
 	echo "$1 $2: $(grep -o 'execs: [0-9]*' <<<"$out" | tail -1)"
 }
 
-part=$((0x$(git rev-parse --short=7 HEAD) % parts))
-mapfile -t targets < <(git grep -oE --untracked '^func Fuzz[A-Za-z]+' -- '*_test.go' | sed -E 's#/[^/]*:func # #' |
-	awk -v parts="$parts" -v part="$part" '!($1 in place) { place[$1] = n++ } place[$1] % parts == part')
+mapfile -t targets < <(git grep -oE --untracked '^func Fuzz[A-Za-z]+' -- '*_test.go' | sed -E 's#/[^/]*:func # #')
 mapfile -t packages < <(printf './%s\n' "${targets[@]% *}" | sort -u)
 for package in "${packages[@]}"; do
-	instrumented=$package
-	((parts > 1)) || instrumented=$module/...
-	go test -c -vet=off -gcflags "$instrumented=-d=libfuzzer" -ldflags '-s -w' -o "$bin/" "$package"
+	go test -c -vet=off -gcflags "$module/...=-d=libfuzzer" -ldflags '-s -w' -o "$bin/" "$package"
 done
 share=$(((total - SECONDS) * 2 / ${#targets[@]})) # of the remaining time
 ((each <= share)) || each=$((share > 3 ? share : 3))

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	manet "github.com/multiformats/go-multiaddr/net"
 
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -128,8 +129,8 @@ func TestIdentifyNeedsAProperSecret(t *testing.T) {
 
 // FuzzMultistreamHeader checks that a wrong multistream header is refused.
 func FuzzMultistreamHeader(f *testing.F) {
-	f.Add([]byte(multistreamHeader + "\x07/noise\n"))
-	f.Add([]byte("HTTP/1.1 400 Bad Request"))
+	fuzztest.Add(f, []byte(multistreamHeader+"\x07/noise\n"))
+	fuzztest.Add(f, []byte("HTTP/1.1 400 Bad Request"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if err := selectNoise(cannedConn{in: bytes.NewReader(raw)}); !bytes.HasPrefix(raw,
 			[]byte(multistreamHeader)) && err == nil {

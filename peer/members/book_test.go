@@ -11,18 +11,19 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // FuzzRecords checks that a member's record is refused, or reads the same after it is written
 // again.
 func FuzzRecords(f *testing.F) {
-	f.Add([]byte(`{"name":"one","version":"v","addrs":["/ip4/192.0.2.1/tcp/1"],"removed":true}`))
-	f.Add(
+	fuzztest.Add(f, []byte(`{"name":"one","version":"v","addrs":["/ip4/192.0.2.1/tcp/1"],"removed":true}`))
+	fuzztest.Add(f,
 		[]byte(
 			`{"name":"one","version":"v","slot":"a","machine":"1/eu/i-1","addrs":["/ip4/192.0.2.1/tcp/1"]}`))
-	f.Add([]byte(`{"addrs":[null]}`))
-	f.Add([]byte(`{"addrs":[]}`))
+	fuzztest.Add(f, []byte(`{"addrs":[null]}`))
+	fuzztest.Add(f, []byte(`{"addrs":[]}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		member := func(r *bufio.Reader) (member, error) {
 			record, err := io.ReadAll(r)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // FuzzRequest checks that invalid parameters and lines get the status 400, and that accepted ones
@@ -23,13 +24,13 @@ func FuzzRequest(f *testing.F) {
 		"replication=-1&expire-at=2100-01-01T00:00:00Z&origins=/ip4/192.0.2.1/tcp/1/p2p/12D3KooWBdmLJjhpgJ9KZgLM3f894ff9xyBfPvPjFNn7MKJpyrC2",
 		"pin-update=bafkqaaa&shard-size=x",
 	} {
-		f.Add(seed, "")
+		fuzztest.Add(f, seed, "")
 	}
-	f.Add("", `{"cid":"bafkqabtjnzwgs3tf"}`+"\n\n"+`{"op":"unpin","cid":"bafkqaaa"}`+"\n{")
-	f.Add("",
+	fuzztest.Add(f, "", `{"cid":"bafkqabtjnzwgs3tf"}`+"\n\n"+`{"op":"unpin","cid":"bafkqaaa"}`+"\n{")
+	fuzztest.Add(f, "",
 		`{"cid":"bafkqabtjnzwgs3tf","mode":"direct","replication_factor_min":2,"metadata":{"k":"v"},"origins":["/ip4/192.0.2.1/tcp/1"],"expire_at":"2100-01-01T00:00:00Z"} {}`)
-	f.Add("", `{"cid":null,"op":"x","unknown":1}`)
-	f.Add("", "[]\nnull\n\"x\"\n7\r\n")
+	fuzztest.Add(f, "", `{"cid":null,"op":"x","unknown":1}`)
+	fuzztest.Add(f, "", "[]\nnull\n\"x\"\n7\r\n")
 	f.Fuzz(func(t *testing.T, query, body string) {
 		checkParams(t, query)
 		checkBulk(t, body)

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // Each input is refused, or is a key that can be stored and read again.
@@ -16,7 +18,7 @@ func FuzzDecodeKey(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), formatPEM)
+	fuzztest.Add(f, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), formatPEM)
 	key, _, err := crypto.KeyPairFromStdKey(&private)
 	if err != nil {
 		f.Fatal(err)
@@ -25,12 +27,12 @@ func FuzzDecodeKey(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(raw, formatProtobuf)
-	f.Add([]byte("-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n"), formatProtobuf)
-	f.Add(raw, "other")
+	fuzztest.Add(f, raw, formatProtobuf)
+	fuzztest.Add(f, []byte("-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n"), formatProtobuf)
+	fuzztest.Add(f, raw, "other")
 	const secp256k1 = "\x30\x1f\x02\x01\x00\x30\x10\x06\x07\x2a\x86\x48\xce\x3d\x02\x01" +
 		"\x06\x05\x2b\x81\x04\x00\x0a\x04\x08\x30\x06\x02\x01\x01\x04\x01\x07"
-	f.Add(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte(secp256k1)}), formatPEM)
+	fuzztest.Add(f, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: []byte(secp256k1)}), formatPEM)
 	f.Fuzz(func(t *testing.T, data []byte, format string) {
 		key, err := decodeKey(data, format)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // manySettings has each kind of setting that must agree, and some that belong to one host.
@@ -222,7 +223,7 @@ func TestPromptTakesAWholePaste(t *testing.T) {
 }
 
 func FuzzTicket(f *testing.F) {
-	f.Add(ticket{Settings: manySettings}.encode(), manySettings)
+	fuzztest.Add(f, ticket{Settings: manySettings}.encode(), manySettings)
 	f.Fuzz(func(t *testing.T, text, settings string) {
 		if one, err := parseTicket(text); err == nil {
 			_, _ = one.settings()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -176,7 +177,7 @@ func FuzzSnapshot(f *testing.F) {
 	genuine, err := v.encode(Snapshot{Format: format, Summary: Summary{ID: id, SecretMark: "first"},
 		Parts: map[string]string{statePart: "sum"}})
 	testkit.Must(f, err)
-	f.Add(genuine)
+	fuzztest.Add(f, genuine)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := v.decodeSnapshot(id, data)
 		if authentic := err == nil && s.Authentication == api.Authentic; authentic !=

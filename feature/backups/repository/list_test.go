@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func samplePack() openPack {
@@ -38,7 +40,7 @@ func insidePack(t *testing.T, l packList) {
 func FuzzList(f *testing.F) {
 	p := samplePack()
 	encoded := p.list().encode()
-	f.Add(encoded[:len(encoded)-sha256.Size])
+	fuzztest.Add(f, encoded[:len(encoded)-sha256.Size])
 	f.Fuzz(func(t *testing.T, data []byte) {
 		sum := sha256.Sum256(data)
 		l, err := decodeList(append(data[:len(data):len(data)], sum[:]...))
@@ -53,6 +55,6 @@ func FuzzList(f *testing.F) {
 }
 
 func FuzzPack(f *testing.F) {
-	f.Add(samplePack().data)
+	fuzztest.Add(f, samplePack().data)
 	f.Fuzz(func(t *testing.T, data []byte) { insidePack(t, scanPack(data)) })
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // store keeps blocks in memory, and counts their bytes.
@@ -185,7 +187,7 @@ func TestReadRefusesInvalidLists(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	text := `{"cid":"` + file("a").Cid().String() + `","name":"a","mode":"direct","size":1}`
-	f.Add(current, text, newStore().folder(file(text), file(text)).RawData())
+	fuzztest.Add(f, current, text, newStore().folder(file(text), file(text)).RawData())
 	f.Fuzz(func(t *testing.T, marker, page string, block []byte) {
 		s := newStore()
 		children := []ipld.Node{file(page)}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func expand(text string) string {
@@ -218,10 +219,10 @@ func TestLimits(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	for _, c := range shapes() {
-		f.Add(expand(c.list))
+		fuzztest.Add(f, expand(c.list))
 	}
 	for file := range packedFiles() {
-		f.Add(file)
+		fuzztest.Add(f, file)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		last := 0

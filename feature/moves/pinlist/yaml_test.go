@@ -9,6 +9,8 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // inYAML has lists in YAML, and lists that only resemble it.
@@ -97,8 +99,8 @@ func TestLinesStream(t *testing.T) {
 
 // Under any keys, a CID appears in an entry, or causes a note or an error.
 func FuzzYAML(f *testing.F) {
-	f.Add("pins", "cid", "name", "x")
-	f.Add("<<", "peers", "root", expand("@c"))
+	fuzztest.Add(f, "pins", "cid", "name", "x")
+	fuzztest.Add(f, "<<", "peers", "root", expand("@c"))
 	f.Fuzz(func(t *testing.T, outer, key, sibling, value string) {
 		want := expand("@b")
 		pin := map[string]string{sibling: value}

@@ -19,6 +19,7 @@ import (
 	"github.com/ipld/go-car/v2/storage"
 
 	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // carOf returns a CAR file of version 1 with a block for each text. Its root is the block "one".
@@ -202,9 +203,9 @@ func TestImportStopsForItsCaller(t *testing.T) {
 
 func FuzzImport(f *testing.F) {
 	both := carOf(f, "one", "two")
-	f.Add(both)
-	f.Add(append(both, 0, 0))
-	f.Add(version2(f, both))
+	fuzztest.Add(f, both)
+	fuzztest.Add(f, append(both, 0, 0))
+	fuzztest.Add(f, version2(f, both))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		file, err := Open(bytes.NewReader(raw))
 		if err != nil {

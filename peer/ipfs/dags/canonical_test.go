@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // The short way accepts nothing that boxo refuses, finds the same links in the same order, and
@@ -22,7 +24,7 @@ func FuzzCanonicalLinks(f *testing.F) {
 	links, data := whole[:len(whole)-4], whole[len(whole)-4:]
 	for _, seed := range [][]byte{nil, leaf.RawData(), whole, links, whole[:20],
 		slices.Concat(data, links), slices.Concat(links, whole), slices.Concat(whole, links)} {
-		f.Add(seed)
+		fuzztest.Add(f, seed)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, ok := canonicalLinks(data)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestMessagesComeBackAsTheyWent(t *testing.T) {
@@ -74,9 +76,9 @@ func TestMalformedMessagesAreRefused(t *testing.T) {
 // For any input, reading ends and needs no more memory than the largest message. A message that was
 // read can be written again.
 func FuzzRead(f *testing.F) {
-	f.Add([]byte("\x01\x24\x01\x55\x12\x20aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"), byte(kindGet))
-	f.Add([]byte("\x02\x00\x00\x00\x05abcde"), byte(kindGet))
-	f.Add([]byte("\x01"), byte(kindHas))
+	fuzztest.Add(f, []byte("\x01\x24\x01\x55\x12\x20aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"), byte(kindGet))
+	fuzztest.Add(f, []byte("\x02\x00\x00\x00\x05abcde"), byte(kindGet))
+	fuzztest.Add(f, []byte("\x01"), byte(kindHas))
 	f.Fuzz(func(t *testing.T, raw []byte, to byte) {
 		in := bufio.NewReader(bytes.NewReader(raw))
 		for {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -138,8 +139,8 @@ func TestMayHaveLinks(t *testing.T) {
 func FuzzColdList(f *testing.F) {
 	b := blocks(f, 1, 5)[0]
 	list := encodeColdList([]packEntry{{b.Hash, location{offset: 9, length: 5, links: true}}}, 99)
-	f.Add(list[:len(list)-listTrailer])
-	f.Add(folderOf(f, b).Data)
+	fuzztest.Add(f, list[:len(list)-listTrailer])
+	fuzztest.Add(f, folderOf(f, b).Data)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		mayHaveLinks(cid.Raw, body)
 		decoded, covers, err := decodeListOf(coldListMagic, appendTrailer(slices.Clone(body), 99))

@@ -9,6 +9,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/pbscan"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // before selects all blocks that were last needed before a generation.
@@ -64,7 +65,7 @@ func FuzzIsLeaf(f *testing.F) {
 	links := folder.RawData()[:len(folder.RawData())-4]
 	dataFirst := append([]byte{10, 2, 8, 1}, links...) // decoders accept this order too
 	for _, seed := range [][]byte{nil, {10}, {10, 0}, leaf.RawData(), folder.RawData(), dataFirst} {
-		f.Add(seed)
+		fuzztest.Add(f, seed)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		node, err := merkledag.DecodeProtobuf(data)

@@ -20,6 +20,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -259,8 +260,8 @@ func TestIncompletePins(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add(write(f, testPins(f)))
-	f.Add([]byte("{}\n"))
+	fuzztest.Add(f, write(f, testPins(f)))
+	fuzztest.Add(f, []byte("{}\n"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		_, _, _ = read(raw) // must not panic
 	})

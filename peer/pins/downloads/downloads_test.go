@@ -25,6 +25,7 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
@@ -277,7 +278,7 @@ func TestBlocksOfAMemberCauseNoRequest(t *testing.T) {
 
 // FuzzMessages checks that a message is refused, or reads the same after it is written again.
 func FuzzMessages(f *testing.F) {
-	f.Add(requestCodec().Append(nil, request{blocks.NewBlock(nil).Cid(), 300}))
+	fuzztest.Add(f, requestCodec().Append(nil, request{blocks.NewBlock(nil).Cid(), 300}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		testkit.CheckCodecRoundTrip(t, "request", raw, requestCodec())
 		testkit.CheckCodecRoundTrip(t, "state", raw, stateCodec())

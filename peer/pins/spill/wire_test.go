@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // refusingDisk is a target that fails every Hold with an error.
@@ -86,9 +87,9 @@ func FuzzMessages(f *testing.F) {
 	var seed bytes.Buffer
 	_ = newMessages(nil, &seed).writeCommand(command{Verb: verbPut, Previous: []byte{1},
 		Cids: []cid.Cid{block.NewBlock(nil).Cid()}, Data: [][]byte{{1, 2}}})
-	f.Add(seed.Bytes())
-	f.Add([]byte("\x19{\"error\":{\"message\":\"x\"}}\x01\x01a"))
-	f.Add([]byte("\x02{}\x01\xff\xff\xff\xff\x03"))
+	fuzztest.Add(f, seed.Bytes())
+	fuzztest.Add(f, []byte("\x19{\"error\":{\"message\":\"x\"}}\x01\x01a"))
+	fuzztest.Add(f, []byte("\x02{}\x01\xff\xff\xff\xff\x03"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		readsAgain(t, raw, messages.readCommand, messages.writeCommand)
 		readsAgain(t, raw, messages.readReply, messages.writeReply)

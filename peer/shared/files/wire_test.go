@@ -7,6 +7,8 @@ import (
 	"io"
 	"reflect"
 	"testing"
+
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 func TestHoldItemsAreReadAsWritten(t *testing.T) {
@@ -44,8 +46,8 @@ func TestHoldItemsAreReadAsWritten(t *testing.T) {
 func FuzzReadHoldItem(f *testing.F) {
 	var list bytes.Buffer
 	holdItem{named(f, "seed"), true, []byte("content")}.appendTo(&list)
-	f.Add(list.Bytes())
-	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01})
+	fuzztest.Add(f, list.Bytes())
+	fuzztest.Add(f, []byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01})
 	f.Fuzz(func(t *testing.T, list []byte) {
 		for r := bufio.NewReader(bytes.NewReader(list)); ; {
 			if _, err := readHoldItem(r); err != nil {

@@ -9,16 +9,17 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/seal"
+	"github.com/underlay/underlay/test/fuzztest"
 )
 
 // FuzzValue checks that only values that were sealed for their key can be read. Each value is one
 // change of the path that the key names, and each path has one key.
 func FuzzValue(f *testing.F) {
-	f.Add(Path{"Pinning", "RemoteServices", "a/b%"}.key(),
+	fuzztest.Add(f, Path{"Pinning", "RemoteServices", "a/b%"}.key(),
 		[]byte(`{"value":{"API":{"Key":"secret"}}}`))
-	f.Add(prefix+"Addresses", []byte(`{}`))
-	f.Add(prefix+"%zz", []byte(`null`))
-	f.Add("other/x", []byte(`{"value":1e999}`))
+	fuzztest.Add(f, prefix+"Addresses", []byte(`{}`))
+	fuzztest.Add(f, prefix+"%zz", []byte(`null`))
+	fuzztest.Add(f, "other/x", []byte(`{"value":1e999}`))
 	sealer, err := seal.New(bytes.Repeat([]byte{1}, 32))
 	if err != nil {
 		f.Fatal(err)
