@@ -35,12 +35,14 @@ func Seeds(t testing.TB, usual, fault uint64) (first, count uint64) {
 	return 1, usual
 }
 
-// Seed returns a new seed for a randomized test, or UNDERLAY_SEED. It logs how to reuse the seed.
+// Seed returns the seed of a randomized test: usually a fixed one, so that a commit always gets the
+// same verdict, and in fault mode a new one. UNDERLAY_SEED overrides both. Seed logs how to reuse
+// the seed.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
 	seed, given := givenSeed(t)
 	if !given {
-		seed = rand.Uint64()
+		seed = Scaled(1, rand.Uint64())
 	}
 	t.Logf("replay with UNDERLAY_SEED=%d", seed)
 	return seed
