@@ -76,9 +76,7 @@ func newAPI(g *Guard) http.Handler {
 			if err := fault.CheckURL(r); err != nil {
 				return err
 			}
-			if err := fault.RefuseUnknown(r, "consistency", "force"); err != nil {
-				return err
-			}
+			fault.WarnOfNames(w, r, "force")
 			return route.Handle(w, r)
 		}))
 		method, path, _ := strings.Cut(route.Pattern, " ")

@@ -77,7 +77,6 @@ func TestBadRequests(t *testing.T) {
 		{"another name for a token", "PUT", "/access/tokens/x", `{"name": "b"}`, 400, "name:"},
 		{"a password for a token", "PUT", "/access/tokens/x", `{"password": "correct horse"}`, 400,
 			"password:"},
-		{"an unknown parameter", "DELETE", "/access/tokens/x?forse=true", "", 400, "mean force?"},
 		{"no such route", "GET", "/access/nothing", "", 404, "not found"},
 		{"a token of no user", "POST", "/token", "", 403, "only users and holders"},
 	} {

@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -69,21 +70,23 @@ func CheckNames(r *http.Request, known []string) error {
 	return nil
 }
 
-// RefuseUnknown refuses every parameter that is not known. A known name that ends with a hyphen is
-// a prefix. It is stricter than [CheckNames], for APIs whose stock clients send only known names.
-func RefuseUnknown(r *http.Request, known ...string) error {
-	const maxName = 40
-	for _, name := range slices.Sorted(maps.Keys(r.URL.Query())) {
+// WarningHeader is the response header that names an ignored part of a request.
+const WarningHeader = "X-Underlay-Warning"
+
+// WarnOfNames adds a [WarningHeader] for each of the first few unknown parameters. A known name
+// that ends with a hyphen is a prefix.
+func WarnOfNames(w http.ResponseWriter, r *http.Request, known ...string) {
+	const maxWarnings, maxName = 5, 40 // proxies refuse large headers
+	unknown := slices.DeleteFunc(slices.Sorted(maps.Keys(r.URL.Query())), func(name string) bool {
 		prefix := name[:strings.IndexByte(name, '-')+1]
-		if slices.Contains(known, name) || slices.Contains(known, prefix) {
-			continue
-		}
+		return slices.Contains(known, name) || slices.Contains(known, prefix)
+	})
+	for _, name := range unknown[:min(len(unknown), maxWarnings)] {
 		name = name[:min(len(name), maxName)]
-		advice := "leave it out"
+		text := fmt.Sprintf("unknown parameter %+q is ignored", name)
 		if meant := human.Closest(name, known); meant != "" {
-			advice = "did you mean " + meant + "?"
+			text += "; did you mean " + meant + "?"
 		}
-		return Errorf(http.StatusBadRequest, "unknown parameter %q: %s", name, advice)
+		w.Header().Add(WarningHeader, text)
 	}
-	return nil
 }

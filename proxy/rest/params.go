@@ -18,7 +18,7 @@ func badRequest(format string, args ...any) error {
 	return fault.Errorf(http.StatusBadRequest, format, args...)
 }
 
-// parameters lists the parameters of all routes.
+// parameters lists the parameters whose misspellings are refused.
 func parameters() []string {
 	return []string{
 		"after", "all-peers", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at",
@@ -28,8 +28,12 @@ func parameters() []string {
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
 		"shard-size", "since", "stream-channels", "type",
 		"name-roots", "no-pins", "user-allocations", "wrap-with-directory",
-		"at", "base", "bucket", "cold", "meta-", "pin", member.Parameter,
 	}
+}
+
+// allParameters lists the parameters of all routes.
+func allParameters() []string {
+	return append(parameters(), "at", "base", "bucket", "cold", "meta-", "pin", member.Parameter)
 }
 
 func cidParam(r *http.Request) (clusterapi.Cid, error) {

@@ -1,8 +1,8 @@
 package rest
 
 import (
-	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -10,30 +10,48 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func TestUnknownParametersAreRefused(t *testing.T) {
+func TestMisspelledParametersAreRefused(t *testing.T) {
+	for query, meant := range map[string]string{
+		"expire_in=1h": "expire-in", "Replication-Min=2": "replication-min",
+		"name_prefix=a": "name-prefix", "expire-in=1h&meta-a=b": "", "cachebuster=7": "",
+	} {
+		err := fault.CheckNames(&http.Request{URL: &url.URL{RawQuery: query}}, parameters())
+		if (err == nil) != (meant == "") {
+			t.Errorf("%s: %v", query, err)
+		}
+		if err != nil && (fault.Status(err) != http.StatusBadRequest ||
+			!strings.Contains(err.Error(), "did you mean "+meant)) {
+			t.Errorf("%s: %v", query, err)
+		}
+	}
+}
+
+func TestUnknownParametersGetAWarning(t *testing.T) {
 	stock, err := clusterapi.DefaultAddParams().ToQueryString()
 	testkit.Must(t, err)
 	server := serve(t, newFake(), nil)
-	for path, want := range map[string]string{
-		"/pins?limt=1": "did you mean limit?", "/id?expire_in=1h": "did you mean expire-in?",
-		"/id?Replication-Min=2": "did you mean replication-min?",
-		"/id?name_prefix=a":     "did you mean name-prefix?",
-		"/id?cachebuster=7":     "leave it out",
-		"/allocations?limit=1&meta-a-b=c&consistency=stale": "",
-		"/id?at=0.1&at=0.2":   "", // a list, as client.NameLinks sends it
-		"/id?base=x&" + stock: "",
+	for _, c := range []struct {
+		path, want string
+		count      int
+	}{
+		{"/pins?limt=1", `"limt" is ignored; did you mean limit?`, 1},
+		{"/id?%0d%0a%c3%a9", `"\r\n\u00e9"`, 1},
+		{"/id?a&b&c&d&e&f&g", `"e"`, 5},
+		{"/allocations?limit=1&meta-a-b=c&consistency=stale", "", 0},
+		{"/id?at=0.1&at=0.2", "", 0}, // a list, as client.NameLinks sends it
+		{"/id?base=x&" + stock, "", 0},
 	} {
-		resp, err := http.Get(server.URL + path)
+		resp, err := http.Get(server.URL + c.path)
 		testkit.Must(t, err)
-		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		testkit.Must(t, err)
-		if want == "" && resp.StatusCode >= 300 ||
-			want != "" && (resp.StatusCode != 400 || !strings.Contains(string(body), want)) {
-			t.Errorf("%s: status %d, %s, want %q", path, resp.StatusCode, body, want)
+		got := resp.Header.Values(fault.WarningHeader)
+		if resp.StatusCode >= 300 || len(got) != c.count ||
+			!strings.Contains(strings.Join(got, ""), c.want) {
+			t.Errorf("%s: status %d, warnings %q", c.path, resp.StatusCode, got)
 		}
 	}
 }
@@ -44,8 +62,8 @@ func TestDescribedParametersAreKnown(t *testing.T) {
 	for path, item := range doc.Paths.Map() {
 		for _, operation := range item.Operations() {
 			for _, p := range slices.Concat(item.Parameters, operation.Parameters) {
-				if p.Value.In == "query" && !slices.Contains(parameters(), p.Value.Name) {
-					t.Errorf("%s: add %s to parameters", path, p.Value.Name)
+				if p.Value.In == "query" && !slices.Contains(allParameters(), p.Value.Name) {
+					t.Errorf("%s: add %s to allParameters", path, p.Value.Name)
 				}
 			}
 		}

@@ -214,8 +214,8 @@ func unrouted(router *mux.Router) fault.Handler {
 	}
 }
 
-// check refuses pages of other sites, ambiguous URLs and unknown parameters. CORS would only hide
-// the response to a write from such a page.
+// check refuses pages of other sites, ambiguous URLs and misspelled parameters. CORS would only
+// hide the response to a write from such a page. Other unknown parameters get a warning.
 func (h *handlers) check(next http.Handler) http.Handler {
 	return withErrors(h.Logger, func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
@@ -224,9 +224,10 @@ func (h *handlers) check(next http.Handler) http.Handler {
 		if err := fault.CheckURL(r, "at"); err != nil {
 			return err
 		}
-		if err := fault.RefuseUnknown(r, parameters()...); err != nil {
+		if err := fault.CheckNames(r, parameters()); err != nil {
 			return err
 		}
+		fault.WarnOfNames(w, r, allParameters()...)
 		next.ServeHTTP(w, r)
 		return nil
 	})

@@ -197,7 +197,7 @@ func limitChecks(t *testing.T, p *Peer, user *commandLine) map[string]limitCheck
 	return map[string]limitCheck{
 		"address and header of a request to a private API": {slack: 8 << 10,
 			accepts: func(size int) bool {
-				return send("GET", p.REST+"/id?name="+strings.Repeat("x", size), "")
+				return send("GET", p.REST+"/id?a="+strings.Repeat("x", size), "")
 			}},
 		"JSON body: token, user, rule": padded(p.REST+"/deny", `{"rule":"/ipns/a.example"}`),
 		"JSON body: pinning service":   padded(p.PSA+"/pins", `{"cid":"`+cid+`"}`),

@@ -53,7 +53,7 @@ func optionCases() []testCase {
 		one("user-allocations=$id2"), one("replication=1", "user-allocations=$id3"),
 		one(far), one("meta-key=value", "meta-other=a=b"), one("expire-in=1000h"),
 		one("pin-update=" + nowhere("update")),
-		one("origins=/ip4/127.0.0.1/tcp/4001/p2p/$id2"),
+		one("origins=/ip4/127.0.0.1/tcp/4001/p2p/$id2"), one("nonsense=1"),
 		one("name=" + strings.Repeat("x", 200)),
 		{"pin update", []step{
 			pin(inline("pin update from"), "name=the name", "meta-a=b"),
@@ -88,7 +88,7 @@ func refusedPinCases() []testCase {
 		"user-allocations=nonsense", "expire-at=yesterday", "expire-at=1999-01-01T00:00:00Z",
 		"expire-in=soon", "expire-in=-1h",
 		"expire-in=1ms", "pin-update=nonsense", "origins=nonsense",
-		"origins=/ip4/127.0.0.1/tcp/4001", "meta-=x", "nonsense=1",
+		"origins=/ip4/127.0.0.1/tcp/4001", "meta-=x",
 	} {
 		refused = append(refused, pin(c, strings.Split(p, "&")...).named(p))
 	}
