@@ -150,9 +150,7 @@ func TestBackgroundIndexesAfterRestore(t *testing.T) {
 }
 
 func TestCountRequests(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random, m := rand.New(rand.NewPCG(seed, 0)), testMachine(t, t.TempDir())
+	random, m := rand.New(rand.NewPCG(testkit.Seed(t), 0)), testMachine(t, t.TempDir())
 	keys := []string{RequestKeys, RequestKeys + "\x7f"}
 	var ops []Op
 	for range 200 { // the times differ in few or in many digits

@@ -11,14 +11,13 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // An owner finds pins by the names and metadata of its own claims, in their order, page by page.
 func TestScanFindsOwnNames(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	m := testMachine(t, t.TempDir())
 	owners := []string{"", "user a", "user b"}
 	index := uint64(0)

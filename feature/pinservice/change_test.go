@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Several requests can pin the same CID. The pin ends with the last one.
@@ -260,12 +261,13 @@ func TestReplacementIsTakenBack(t *testing.T) {
 // During concurrent changes every requested CID is pinned. After the last request nothing is left.
 func TestManyAtOnce(t *testing.T) {
 	const clients, rounds, cids = 8, 12, 2
-	r := newRig(t)
+	r, seed := newRig(t), testkit.Seed(t)
 	var g errgroup.Group
 	for client := range clients {
+		random := rand.New(rand.NewPCG(seed, uint64(client)))
 		g.Go(func() error {
 			for range rounds {
-				c := cidOf(t, rand.IntN(cids))
+				c := cidOf(t, random.IntN(cids))
 				made, err := r.create(authz.AsOperator(t.Context()), Pin{Cid: c, Name: fmt.Sprint(client)})
 				if err != nil {
 					return err
@@ -277,9 +279,9 @@ func TestManyAtOnce(t *testing.T) {
 				if pinned, err := pins.Has(authz.AsOperator(t.Context()), c); err != nil || !pinned {
 					return fmt.Errorf("%s is requested and not pinned, %w", c, err)
 				}
-				if rand.IntN(2) == 0 {
+				if random.IntN(2) == 0 {
 					if made, err = r.replace(authz.AsOperator(t.Context()), made.id,
-						Pin{Cid: cidOf(t, rand.IntN(cids))}); err != nil {
+						Pin{Cid: cidOf(t, random.IntN(cids))}); err != nil {
 						return err
 					}
 				}

@@ -106,9 +106,7 @@ func (unbuiltIndex) HasRequestIndex(context.Context) (bool, error) { return fals
 
 // Lists from the index equal those from all records, whatever has happened to the requests.
 func TestIndexAgreesWithRecords(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random, r := rand.New(rand.NewPCG(seed, 0)), newRig(t)
+	random, r := rand.New(rand.NewPCG(testkit.Seed(t), 0)), newRig(t)
 	ctx := authz.AsOperator(t.Context())
 	var all []request
 	for i, account := range []string{"", "user a", "user b", authz.Anybody} {

@@ -46,8 +46,9 @@ func TestAllBytesArriveBeforeTheEnd(t *testing.T) {
 		_, _ = rand.NewChaCha8([32]byte{}).Read(want)
 		go func() {
 			c, reused := Writes(near), make([]byte, 3*bufferSize)
+			random := rand.New(rand.NewPCG(1, 2))
 			for rest := want; len(rest) > 0; {
-				n := copy(reused[:rand.IntN(len(reused))>>rand.IntN(12)], rest)
+				n := copy(reused[:random.IntN(len(reused))>>random.IntN(12)], rest)
 				if _, err := c.Write(reused[:n]); err != nil {
 					t.Error(err)
 				}
