@@ -6,13 +6,15 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/pprof"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/pprof/profile"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -46,17 +48,17 @@ func resourcesOf(t *testing.T, p *Peer) resources {
 	if err = errors.Join(err, listErr); err != nil {
 		t.Fatal(err)
 	}
-	profile := func(name string) []byte {
+	read := func(name string) []byte {
 		content, err := p.Do(http.MethodGet, p.API+"/debug/pprof/"+name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return content
 	}
-	profile("heap?gc=1") // a sync.Pool keeps its buffers for one collection
-	heap, known := splitHeap(t, profile("heap?gc=1"))
+	read("heap?gc=1") // a sync.Pool keeps its buffers for one collection
+	heap, known := splitHeap(t, read("heap?gc=1"))
 	return resources{memory: memory["anonymous"], known: known, heap: heap,
-		goroutines:  numberAfter(t, profile("goroutine?debug=1"), "total "),
+		goroutines:  numberAfter(t, read("goroutine?debug=1"), "total "),
 		descriptors: descriptors}
 }
 
@@ -80,18 +82,23 @@ func countBesidePacks(dir string) (int, error) {
 
 // splitHeap returns the live KiB of a heap profile outside and inside knownGrowth. The flag
 // -artifacts of go test keeps the profile.
-func splitHeap(t *testing.T, profile []byte) (outside, inside int) {
+func splitHeap(t *testing.T, encoded []byte) (outside, inside int) {
 	file := filepath.Join(t.ArtifactDir(), time.Now().Format("heap-150405.000.pprof"))
-	if err := os.WriteFile(file, profile, 0o600); err != nil {
-		t.Fatal(err)
+	testkit.WriteFile(t, file, encoded)
+	heap, err := profile.ParseData(encoded)
+	testkit.Must(t, err)
+	live, err := heap.SampleIndexByName("inuse_space")
+	testkit.Must(t, err)
+	liveKiB := func() int {
+		var sum int64
+		for _, sample := range heap.Sample {
+			sum += sample.Value[live]
+		}
+		return int(sum >> 10)
 	}
-	report, err := exec.Command("go", "tool", "pprof", "-top", "-unit=B", "-nodefraction=0",
-		"-focus="+knownGrowth, file).CombinedOutput()
-	if err != nil {
-		t.Fatalf("read a heap profile: %v: %s", err, report)
-	}
-	inside = numberAfter(t, report, "accounting for ")
-	return (numberAfter(t, report, "% of ") - inside) >> 10, inside >> 10
+	all := liveKiB()
+	heap.FilterSamplesByName(regexp.MustCompile(knownGrowth), nil, nil, nil)
+	return all - liveKiB(), liveKiB()
 }
 
 func numberAfter(t *testing.T, report []byte, label string) (n int) {
@@ -178,8 +185,8 @@ func TestLeakCheckFindsAPlantedLeak(t *testing.T) {
 func resourcesWith(t *testing.T, planted []byte) resources {
 	defer runtime.KeepAlive(planted)
 	runtime.GC()
-	var profile bytes.Buffer
-	testkit.Must(t, pprof.WriteHeapProfile(&profile))
-	heap, known := splitHeap(t, profile.Bytes())
+	var encoded bytes.Buffer
+	testkit.Must(t, pprof.WriteHeapProfile(&encoded))
+	heap, known := splitHeap(t, encoded.Bytes())
 	return resources{heap: heap, known: known, goroutines: 1, descriptors: 1}
 }
