@@ -61,7 +61,7 @@ func TestCosts(t *testing.T) {
 	w := startCostWork(t)
 	rows := budgets()
 	m := &costMeter{Cluster: w.Cluster}
-	measured := []cost{m.idle(rows[0].most)}
+	measured := []cost{m.idle()}
 
 	// Raft's periodic messages look like those of an operation, so they are made rare. No leader is
 	// deposed either on a busy machine.

@@ -48,15 +48,6 @@ func (c cost) rounded() cost {
 	return c
 }
 
-func (c cost) within(most cost) bool {
-	for kind := range c {
-		if c[kind] > most[kind] {
-			return false
-		}
-	}
-	return true
-}
-
 // costReading has the counters of all peers together at one time.
 type costReading struct {
 	cost
@@ -197,17 +188,22 @@ func (m *costMeter) watch() (perSecond cost, hellos float64) {
 	return cost{}.plus(1/seconds, m.between(from, to)), (to.hellos - from.hellos) / seconds
 }
 
-// idle returns the cost of one idle peer per second. A slow machine only lowers it. An election or
-// the end of earlier work raises it, so it is measured again while it is above the budget.
-func (m *costMeter) idle(most cost) (each cost) {
-	for range 15 {
+// idleWindows is the number of windows in which an idle peer is measured.
+const idleWindows = 15
+
+// idle returns the cost of one idle peer per second, as the least of each kind in all windows. An
+// election or the end of earlier work only adds to the cost of a window.
+func (m *costMeter) idle() (least cost) {
+	for window := range idleWindows {
 		all, hellos := m.watch()
 		all[costMessages] += hellos
-		if each = (cost{}).plus(1/float64(len(m.Peers)), all).rounded(); each.within(most) {
-			break
+		for kind, count := range (cost{}).plus(1/float64(len(m.Peers)), all).rounded() {
+			if window == 0 || count < least[kind] {
+				least[kind] = count
+			}
 		}
 	}
-	return each
+	return least
 }
 
 // calibrate measures the cost of timers, which is then deducted from each sample. A rare
