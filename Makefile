@@ -27,9 +27,10 @@ dev: build ## build and run a three-peer cluster on this machine (DEV_FLAGS='--d
 
 test-changed: ## run the linter and the tests nearest to your changes (BASE=COMMIT)
 test: ## run the quick tests: most small packages, the consensus, the block store and real clusters
-test-all: ## run the quick tests, and all other unit tests and tests with real clusters
+test-all: ## run all unit tests, the cluster tests of every feature, and a rolling upgrade
+test-more: ## run the second tier: the race detector, browsers, stock programs, comparisons, deploy-check, fuzzing and repeated faults
 lint: ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
-check: ## run the same as .ci/run: lint, test-all and test-more
+check: ## run the first tier, as .ci/run does: lint and test-all
 race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)
 
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)

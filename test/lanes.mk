@@ -4,30 +4,37 @@
 BASE ?= $(shell git rev-parse -q --verify '@{upstream}' 2>/dev/null || git rev-parse -q --verify main || echo HEAD)
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 
-test-more: ## run the rest of make check: faults, upgrades, browsers, stock programs, deploy-check, and a part of race and fuzz
 test-all test-more test-changed lint check: lanes
 	@:
 test: lanes
 	@$(if $(filter test-all check,$(MAKECMDGOALS)),:,echo "These were the quick tests. To run all of them: make test-all")
 
-# The lanes of each goal, in an order that puts waiting lanes beside busy ones.
-# The lanes of all given goals share the processors, and one line of totals. A lane of several goals runs once.
-# A lane that does not wait for build starts before all others.
-LANES.test := lane-quick-clusters lane-quick-units
-LANES.test-all := $(LANES.test) lane-clusters lane-units
-LANES.test-more := lane-stock lane-browsers lane-faults lane-deploy lane-race-units lane-race-peers lane-fuzz
-LANES.lint := lane-linters lane-rules
-LANES.test-changed := $(LANES.lint) lane-changed-suites lane-changed-units
-LANES.check := $(LANES.lint) $(LANES.test-all) $(LANES.test-more)
+# The lanes of each goal, in stages that run in turn. The builds come first, and the stages with real peers last, so
+# that no peer competes with a compiler. The lanes of all given goals share the stages, and one line of totals.
+STAGES := BUILDS UNITS CLUSTERS MORE
+BUILDS.test := build
+UNITS.test := lane-quick-units
+CLUSTERS.test := lane-quick-clusters
+BUILDS.test-all := build
+UNITS.test-all := lane-units lane-programs $(UNITS.test)
+CLUSTERS.test-all := lane-clusters $(CLUSTERS.test) lane-suites
+UNITS.lint := lane-linters lane-rules
+BUILDS.test-changed := build
+UNITS.test-changed := $(UNITS.lint) lane-changed-units
+CLUSTERS.test-changed := lane-changed-suites
+BUILDS.test-more := build race-program
+UNITS.test-more := lane-race-units lane-programs lane-fuzz lane-deploy lane-modules
+MORE.test-more := lane-faults lane-stock lane-browsers lane-comparisons lane-race-peers
+GOALS = $(patsubst check,lint test-all,$(MAKECMDGOALS))
 # Dozens of peers share the processors. On Linux they need a quarter less processor time if a waking thread does not
 # interrupt a running one, and if timers may be a millisecond late. All children of the shell inherit both.
 BATCH = { chrt --batch --pid 0 $$$$ && echo 1000000 >/proc/self/timerslack_ns; } 2>/dev/null
 lanes:
 	@go build -o bin/runner ./test/runner
 	@$(BATCH); $(if $(filter test-changed,$(MAKECMDGOALS)),changed=$$(go run ./test/changed $(BASE)) &&) \
-	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" bin/runner \
-		make --no-print-directory -k -j$$(($(CORES) / 2 + 1)) EVENTS=-json CHANGED="$$changed" \
-		$(foreach goal,$(MAKECMDGOALS),$(LANES.$(goal)))
+	GOGC=300 GOFLAGS="$$GOFLAGS \"-toolexec='$(CURDIR)/internal/tools/keep-linked.sh'\"" CHANGED="$$changed" \
+		bin/runner -width $$(($(CORES) / 2 + 1)) 'make --no-print-directory EVENTS=-json' \
+		$(foreach stage,$(STAGES),'$(foreach goal,$(GOALS),$($(stage).$(goal)))')
 
 # Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
 BROWSERS := ./test/uitest ./test/browser ./test/sites
@@ -35,9 +42,15 @@ COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
 OBJECTS := ./test/s3test
 WEEK := ./test/week
-CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
-# Cluster tests with repeated faults, attacks or the previous release.
-FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|GatewayKeysBesideThePreviousRelease|Week)$$
+CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|CIDProfiles|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
+# Cluster tests with repeated faults, with attacks, or with bursts of thousands of unavailable pins.
+FAULTS = ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders)$$|$(BURSTS)
+# Cluster tests with the previous release, apart from the rolling upgrade.
+TWO_RELEASES := ^Test(NewMixedCluster|JoinFromASnapshotOfThePreviousRelease|MirrorGrowsAcrossReleases|ColdPacksSurviveARollback|OwnCIDsIgnoreImportSettings)$$
+# The test in a browser and the shape of TestWeek that make test-all has. make test-more has the other shapes, and all
+# tests in a browser.
+FIRST_BROWSER := ^TestPages$$/^add$$
+FIRST_WEEK := ^TestWeek$$/^three_peers$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/dockertest ./test/kubetest ./bench
@@ -49,47 +62,57 @@ UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(WEEK) $(RU
 # or kubo has more packages than that, and takes seconds to link. The tests of internal/aws build another program.
 SMALL_UNITS = $(patsubst %.test,%,$(filter %.test,$(call packages,-test -f '{{if lt (len .Deps) 720}}{{.ImportPath}}{{end}}' $(UNITS))))
 QUICK_UNITS = ./consensus ./peer/ipfs/blocks $(filter-out ./internal/aws,$(SMALL_UNITS))
-# The cluster tests of make test. The first is also CI's cluster with the race detector.
+# The cluster tests of make test. The first is also the cluster of make test-more with the race detector.
 EVERY_API := ^TestEveryAPIOutlivesTheLeader$$
 QUICK_CLUSTERS := $(EVERY_API)|^Test(FirstFiveMinutes|DevEndpointSurvivesKills)$$
-# Tests mostly wait, so more of them run in parallel than there are CPUs. Many more would cost time, because waiting peers work too.
-PARALLEL = -parallel $$(($(CORES) + 5))
+# Tests mostly wait, so more of them run in parallel than there are CPUs. More would cost time, because waiting peers work too.
+PARALLEL = -parallel $$(($(CORES) + 4))
 # Files in memory are cheaper, if there is room and programs may run there. The faults keep the slow syncs of a disk.
 MEMORY = $(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e9 && !/noexec/ { print "/dev/shm"; exit }')
-$(addprefix lane-,quick-clusters quick-units clusters units race-units race-peers browsers comparisons stock changed-units changed-suites): \
+$(addprefix lane-,quick-clusters quick-units clusters suites units race-units race-peers fuzz browsers comparisons stock changed-units changed-suites): \
 	export TMPDIR := $(or $(TMPDIR),$(MEMORY),/tmp)
 
-lane-quick-clusters: build
+# This links the cluster tests, and builds the stock clients and the previous release.
+lane-programs:
+	@$(TEST_PROGRAMS) -run '^TestProgramsStart$$' ./test/itest
+lane-quick-clusters:
 	@$(TEST_PROGRAMS) $(PARALLEL) -run '$(QUICK_CLUSTERS)' ./test/itest
-lane-clusters: build
-	@$(TEST_PROGRAMS) $(PARALLEL) -skip '$(QUICK_CLUSTERS)|$(CLIENTS)|$(FAULTS)' ./test/itest
-lane-faults: build
-	@$(TEST_PROGRAMS) -p 2 -parallel $$(($(CORES) + 1)) -run '$(FAULTS)' ./test/itest $(WEEK)
-# The tests of S3 and the contract tests run the program. They look at its file, so Go's test cache notices a change.
-TEST_UNITS = BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 3)) -parallel $$(($(CORES) + 1)) -skip '$(CLIENTS)'
-lane-quick-units: build
+lane-clusters:
+	@$(TEST_PROGRAMS) $(PARALLEL) -skip '^TestProgramsStart$$|$(QUICK_CLUSTERS)|$(CLIENTS)|$(FAULTS)|$(TWO_RELEASES)' ./test/itest
+lane-suites:
+	@$(TEST_PROGRAMS) -p 1 -parallel $(CORES) -run '$(FIRST_BROWSER)|$(FIRST_WEEK)|^TestBelief$$' ./test/uitest $(WEEK); status=$$?; \
+	$(TEST_PROGRAMS) -parallel $(CORES) -skip '$(CLIENTS)' $(OBJECTS) && exit $$status
+lane-faults:
+	@$(TEST_PROGRAMS) -parallel $$(($(CORES) + 1)) -run '$(FAULTS)|$(TWO_RELEASES)' ./test/itest; status=$$?; \
+	$(TEST_PROGRAMS) -skip '$(FIRST_WEEK)' $(WEEK) && exit $$status
+# The contract tests run the program. They look at its file, so Go's test cache notices a change.
+# A fuzz target looks for its corpus by an absolute path, so a new clone would find no cached result of its package.
+# lane-fuzz runs the targets.
+TEST_UNITS = BUILT_PROGRAMS=underlay $(TEST) -p $$(($(CORES) / 2 + 3)) -parallel $$(($(CORES) + 1)) -skip ^Fuzz
+lane-quick-units:
 	@$(TEST_UNITS) $(QUICK_UNITS)
-lane-units: build
-	@$(TEST_UNITS) $(OBJECTS) $(filter-out $(QUICK_UNITS),$(UNITS))
-lane-browsers: build
+lane-units:
+	@$(TEST_UNITS) $(filter-out $(QUICK_UNITS),$(UNITS))
+lane-browsers:
 	@$(TEST_PROGRAMS) -p 1 $(BROWSERS)
-lane-comparisons: build
+lane-comparisons:
 	@$(TEST_PROGRAMS) -p 2 $(COMPARISONS)
 # Both commands mostly wait, so they share a lane.
-lane-stock: build
+lane-stock:
 	@$(TEST_PROGRAMS) -p 2 $(STOCK) & \
 	$(TEST_PROGRAMS) -p 1 -run '$(CLIENTS)' ./test/itest $(OBJECTS); status=$$?; wait $$! && exit $$status
-# The comparisons share this lane. Alone at the end of a run, they would leave half of the processors idle.
-lane-deploy: build
-	@$(MAKE) -o build lane-comparisons & \
-	$(MAKE) -o build deploy-check; status=$$?; wait $$! && exit $$status
-lane-fuzz: build
-	internal/tools/fuzz.sh 2 600 6
-# The part of make race that CI runs: the core, small concurrent packages, and one cluster.
-lane-race-units: race-program
+lane-deploy:
+	@$(MAKE) -o build deploy-check
+lane-modules:
+	go mod verify
+lane-fuzz:
+	@UNDERLAY_MUTANTS=200 $(filter-out $(EVENTS),$(TEST)) -run '^Fuzz' \
+		$$(git grep -l --untracked '^func Fuzz' -- '*_test.go' | sed -E 's|(.*)/.*|./\1|' | sort -u)
+# The part of make race that make test-more runs: the core, small concurrent packages, and one cluster.
+lane-race-units:
 	@$(TEST_RACE) ./consensus/... ./peer/pins/... ./proxy/... ./client ./gateway/hot ./peer/coalesce \
 		./peer/members/genesis $(addprefix ./internal/,httpserver logging metrics peerstate request syncs)
-lane-race-peers: race-program
+lane-race-peers:
 	@$(call with_race_peers,$(TEST) -count 1 -run '$(EVERY_API)' ./test/itest)
 # Lines with quotes may be longer. Not every awk knows UTF-8, so this one drops the later bytes of each character.
 LONG_LINES = length > 100 && !/["`\047]/ { gsub("[\200-\277]", ""); if (length > 100) { print FILENAME ":" FNR; long = 1 } } END { exit long }
@@ -106,8 +129,8 @@ lane-rules:
 
 # CHANGED has the words that test/changed prints.
 changed = $(patsubst $(1)%,%,$(filter $(1)%,$(CHANGED)))
-lane-changed-units: build
+lane-changed-units:
 	@$(if $(call changed,./),BUILT_PROGRAMS=underlay $(TEST) $(filter ./%,$(CHANGED)),echo "the changes affect no unit test")
-lane-changed-suites: build $(if $(filter suite=./test/deploy,$(CHANGED)),package)
+lane-changed-suites: $(if $(filter suite=./test/deploy,$(CHANGED)),package)
 	@$(if $(call changed,suite=),$(TEST_PROGRAMS) $(PARALLEL) -run "^($$(tr ' ' '|' <<<'$(call changed,test=)'))$$" \
 		$(call changed,suite=),echo "the changes affect no cluster test")

@@ -6,8 +6,12 @@ on:
   workflow_call:
 permissions: {contents: read}
 jobs:
-  linux:
+  first-tier:
     uses: ./.github/workflows/linux.yml
+
+  second-tier:
+    uses: ./.github/workflows/linux.yml
+    with: {targets: test-more}
 
   platforms:
     runs-on: ubuntu-24.04

@@ -3,7 +3,7 @@ name: linux
 on:
   workflow_call:
     inputs:
-      targets: {description: Targets of make to run in the place of all checks, type: string}
+      targets: {description: Targets of make to run in the place of the first tier, type: string}
       faults: {description: The target is a part of make fault, type: boolean}
 permissions: {contents: read}
 jobs:
@@ -35,12 +35,12 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - uses: actions/cache@v5
-        if: ${{ !inputs.targets }}
+        if: ${{ !inputs.faults }}
         with:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
-          key: go-${{ hashFiles('go.mod') }}
+          key: go-${{ inputs.targets }}-${{ hashFiles('go.mod') }}
       # Debian has no moto, and its AWS CLI and botocore do not suit the tests. The versions are
       # fixed, because a new warning of cfn-lint would stop a release.
       - name: Install the programs that .ci/run does not

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/test/attribute"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -220,6 +221,7 @@ func (c *Cluster) awaitExit(p *Peer) {
 	c.t.Helper()
 	if p.cmd != nil {
 		_ = p.cmd.Wait() // the callers check the exit code
+		c.reportProcessorTime(p.cmd)
 		p.cmd, p.paused = nil, false
 		return
 	}
@@ -332,6 +334,7 @@ func (c *Cluster) end() {
 	if c.dev != nil {
 		_ = c.dev.Process.Signal(syscall.SIGTERM) // fails if it has ended
 		<-c.ended
+		c.reportProcessorTime(c.dev)
 	}
 	for _, p := range c.Peers {
 		if p.cmd != nil {
@@ -340,6 +343,13 @@ func (c *Cluster) end() {
 	}
 	if c.t.Failed() {
 		c.showLogs()
+	}
+}
+
+// reportProcessorTime reports the cost of a process that has ended, with that of its children.
+func (c *Cluster) reportProcessorTime(cmd *exec.Cmd) {
+	if state := cmd.ProcessState; state != nil {
+		c.t.Attr(attribute.ProcessorTime, (state.UserTime() + state.SystemTime()).String())
 	}
 }
 
@@ -366,10 +376,11 @@ func Eventually(t testing.TB, limit time.Duration, f func() error) {
 	t.Helper()
 	for began := time.Now(); ; {
 		err := f()
+		waited := time.Since(began)
 		if err == nil {
+			attribute.ReportWait(t, waited, limit)
 			return
 		}
-		waited := time.Since(began)
 		if waited > limit {
 			t.Fatalf("after %s: %v", limit, err)
 		}

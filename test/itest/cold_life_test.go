@@ -28,10 +28,10 @@ func needFaultMode(t *testing.T) {
 }
 
 // TestColdLife has a row for each event in the life of a cluster with cold packs. After each, all
-// content must have two readable copies.
+// content must have two readable copies. Outside fault mode it has two outages and a loss.
 func TestColdLife(t *testing.T) {
 	t.Parallel()
-	needFaultMode(t)
+	short := []string{"wrong key", "a store is emptied"}
 	usual := usualColdPace()
 	fast := ColdPace{Round: 150 * time.Millisecond, PackSize: usual.PackSize} // eight days in 29 s
 	for _, row := range []struct {
@@ -68,6 +68,9 @@ func TestColdLife(t *testing.T) {
 		{"the setting changes", usual, (*coldCluster).settingChanges},
 		{"two clusters", usual, (*coldCluster).twoClusters},
 	} {
+		if !testkit.FaultMode() && !slices.Contains(short, row.name) {
+			continue
+		}
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			c := startColdIn(t, row.pace, storetest.Start(t, storetest.LockedAWS()))

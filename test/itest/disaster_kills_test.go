@@ -29,7 +29,7 @@ type killPoint struct {
 
 	leads bool   // the member is the leader
 	dead  bool   // it stays dead until another member has finished the job
-	quick string // the destination with which `make check` has this moment
+	quick string // the destination with which `make test-more` has this moment
 }
 
 func (p killPoint) String() string {

@@ -1,54 +1,42 @@
-// Command runner runs a command whose tests print the events of `go test -json`. It shows their
-// progress and their failures, and ends with one line of totals. The Makefile runs its checks
-// through it.
+// Command runner runs the lanes of a check. A lane is a target of make whose tests print the events
+// of `go test -json`. The runner shows the progress and the failures. It ends with the slowest
+// tests, the time of each lane, and one line of totals.
 package main
 
 import (
-	"errors"
+	"context"
+	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
-	"time"
+	"strings"
 )
 
-// progressEvery is the interval between two lines that name the running tests.
-const progressEvery = 20 * time.Second
+const usage = `usage: runner [-width N] COMMAND STAGE...
+
+Each STAGE is a list of lanes, with spaces between them. The runner runs COMMAND with the name of
+each lane as its last argument. The stages run in turn. The first has the builds, so no other runs
+if it fails.
+`
 
 func main() {
-	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: runner COMMAND [ARGUMENT...]")
+	width := flag.Int("width", 2, "how many lanes of a stage run side by side")
+	flag.Usage = func() { fmt.Fprint(os.Stderr, usage) }
+	if flag.Parse(); flag.NArg() < 2 {
+		flag.Usage()
 		os.Exit(2)
 	}
-	// Ctrl-C reaches the command too. The runner waits for it, and prints the totals.
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
-	if !run(exec.Command(os.Args[1], os.Args[2:]...), os.Stdout) {
+	// Ctrl-C reaches the lanes too. The runner waits for them, and prints the totals.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	words := strings.Fields(flag.Arg(0))
+	c := check{width: *width, report: newReport(os.Stdout), command: func(lane string) *exec.Cmd {
+		cmd := exec.Command(words[0], words[1:]...)
+		cmd.Args = append(cmd.Args, lane)
+		return cmd
+	}}
+	if !c.run(ctx, flag.Args()[1:]) {
 		os.Exit(1)
-	}
-}
-
-// run reports whether the command and all its tests have passed.
-func run(cmd *exec.Cmd, out io.Writer) bool {
-	r := newReport(out)
-	cmd.Stdout, cmd.Stderr = r, r
-	cmd.WaitDelay = time.Second // a failed test may leave a process that holds the output open
-	if err := cmd.Start(); err != nil {
-		return r.finish(err, 0)
-	}
-	ended := make(chan error)
-	go func() { ended <- cmd.Wait() }()
-	tick := time.NewTicker(progressEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			r.showProgress()
-		case err := <-ended:
-			if errors.Is(err, exec.ErrWaitDelay) {
-				err = nil
-			}
-			return r.finish(err, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
-		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -21,6 +20,7 @@ const repeatedLines = 12
 // event is a line of `go test -json`.
 type event struct {
 	Action, Package, Test, Output, OutputType string
+	Key, Value                                string // of an attribute
 	Elapsed                                   float64
 }
 
@@ -29,14 +29,13 @@ type test struct{ pkg, name string }
 
 func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name) }
 
-// report is a writer that condenses test events. It passes other lines on. It is safe for
-// concurrent use.
+// report condenses test events. It passes other lines on. It is safe for concurrent use.
 type report struct {
 	out   io.Writer
 	began time.Time
 
 	mu      sync.Mutex
-	partial []byte             // the start of the next line
+	times   times
 	output  map[test][]string  // of unfinished tests, including their subtests
 	running map[test]time.Time // since when
 	message map[test]string    // the last one of each unfinished test or subtest
@@ -49,32 +48,32 @@ type report struct {
 func newReport(out io.Writer) *report {
 	return &report{out: out, began: time.Now(), output: make(map[test][]string),
 		running: make(map[test]time.Time), message: make(map[test]string),
-		errors: make(map[test][]string)}
+		errors: make(map[test][]string), times: times{tests: make(map[test]cost)}}
 }
 
-func (r *report) Write(p []byte) (int, error) {
+// addLine takes a line of a lane's output.
+func (r *report) addLine(line string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.partial = append(r.partial, p...)
-	for {
-		line, rest, complete := bytes.Cut(r.partial, []byte("\n"))
-		if !complete {
-			return len(p), nil
-		}
-		r.partial = rest
-		var e event
-		if json.Unmarshal(line, &e) != nil || e.Action == "" {
-			fmt.Fprintf(r.out, "%s\n", line)
-			continue
-		}
-		r.add(e)
+	var e event
+	if json.Unmarshal([]byte(line), &e) != nil || e.Action == "" {
+		fmt.Fprintln(r.out, line)
+		return
 	}
+	r.add(e)
+}
+
+func (r *report) endLane(name string, c cost) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.times.lanes = append(r.times.lanes, laneCost{name, c})
 }
 
 func (r *report) add(e event) {
 	name, _, isSubtest := strings.Cut(e.Test, "/")
 	t := test{strings.TrimPrefix(e.Package, modulePrefix), name}
 	exact := test{t.pkg, e.Test}
+	r.times.add(exact, e)
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
@@ -159,13 +158,11 @@ func (r *report) showProgress() {
 	r.printf("%d tests passed, %d failed; %s", r.passed, len(r.failed), doing)
 }
 
-// finish prints the totals, and reports whether all is well. err is the result of the command.
-func (r *report) finish(err error, processor time.Duration) bool {
+// finish prints the totals, and reports whether all is well. err is the result of the lanes.
+func (r *report) finish(err error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.partial) > 0 {
-		fmt.Fprintf(r.out, "%s\n", r.partial)
-	}
+	r.times.show(r.out)
 	r.repeatErrors()
 	result := "PASS"
 	if err != nil || len(r.failed) > 0 {
@@ -173,7 +170,7 @@ func (r *report) finish(err error, processor time.Duration) bool {
 	}
 	fmt.Fprintf(r.out, "%s: %d tests passed, %d failed, %d skipped, in %s (%.0f processor seconds)\n",
 		result, r.passed, len(r.failed), r.skipped, time.Since(r.began).Round(time.Second),
-		processor.Seconds())
+		r.times.processor().Seconds())
 	return result == "PASS"
 }
 

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"os/exec"
 	"strings"
 	"testing"
@@ -16,6 +18,19 @@ func events(lines ...string) string {
 			parts[0], parts[1], parts[2]+"\n")
 	}
 	return all.String()
+}
+
+// printing returns a command that prints a text, and ends with an exit code.
+func printing(text string, exit int) *exec.Cmd {
+	cmd := exec.Command("sh", "-c", fmt.Sprint("cat; exit ", exit))
+	cmd.Stdin = strings.NewReader(text)
+	return cmd
+}
+
+// run runs a command as the only lane.
+func run(cmd *exec.Cmd, out io.Writer) bool {
+	c := check{width: 1, report: newReport(out), command: func(string) *exec.Cmd { return cmd }}
+	return c.run(context.Background(), []string{"lane"})
 }
 
 func TestReport(t *testing.T) {
@@ -41,13 +56,11 @@ func TestReport(t *testing.T) {
 		{"build error", events("build-output  undefined: x", "fail"),
 			1, "undefined: x", "FAIL (p): 0 tests passed, 1 failed"},
 		{"failed linter", "not formatted: a.go",
-			2, "not formatted: a.go", "FAIL (see above: exit status 2): 0 tests passed"},
+			2, "not formatted: a.go", "FAIL (see above: lane: exit status 2): 0 tests passed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cmd := exec.Command("sh", "-c", fmt.Sprint("cat; exit ", c.exit))
-			cmd.Stdin = strings.NewReader(c.input)
 			var out strings.Builder
-			passed := run(cmd, &out)
+			passed := run(printing(c.input, c.exit), &out)
 			lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 			if passed != strings.HasPrefix(c.totals, "PASS") || !strings.Contains(out.String(), c.shows) ||
 				strings.Contains(out.String(), "hidden") ||

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
+
+	"github.com/underlay/underlay/test/attribute"
 )
 
 // Must fails the test at once if err is not nil.
@@ -28,7 +30,7 @@ func Eventually(t testing.TB, limit time.Duration, event string, ok func() bool)
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(limit)
+	began, deadline := time.Now(), time.After(limit)
 	for !ok() {
 		select {
 		case <-tick.C:
@@ -36,6 +38,7 @@ func Eventually(t testing.TB, limit time.Duration, event string, ok func() bool)
 			t.Fatalf("after %s still not true: %s", limit, event)
 		}
 	}
+	attribute.ReportWait(t, time.Since(began), limit)
 }
 
 // Tree returns a root with two leaves. Another name gives other nodes.

@@ -26,7 +26,7 @@ type shape struct {
 	copies  int // of each pin, or everyPeer
 	tenants bool
 	faults  []fault
-	brief   bool // it is part of `make check` too
+	brief   bool // it runs outside fault mode too
 	cold    bool // most packs are only in a bucket
 }
 
