@@ -50,8 +50,9 @@ func TestFaults(t *testing.T) {
 		{"linearizable pins, leader killed or frozen", pinHistory,
 			[]fault{leaderRestarts, leaderRestarts, leaderRestarts, leaderFrozen},
 			testkit.Scaled(4, 12), testkit.Scaled(1, 20)},
-		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, testkit.Scaled(2, 10), 1},
-		{"names, leader killed", publications, []fault{leaderDown}, testkit.Scaled(2, 30), 1},
+		{"files and names, leader killed", together(fileChanges, publications),
+			[]fault{leaderRestarts, leaderDown}, testkit.Scaled(3, 40), 1},
+		// The state of the next two workloads grows with time, so they join no longer row.
 		{"settings, leader killed", settingChanges, []fault{leaderDown}, testkit.Scaled(1, 5), 1},
 		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
 			testkit.Scaled(2, 6), 1},

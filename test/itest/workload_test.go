@@ -24,14 +24,30 @@ type workload interface {
 	finish()
 }
 
-// noWorkload is the workload without clients.
-type noWorkload struct{}
+// workloads run on one cluster at the same time, so that each fault strikes all of them.
+type workloads []workload
 
-func noClients(*faultRun) workload { return noWorkload{} }
+func together(starts ...func(*faultRun) workload) func(*faultRun) workload {
+	return func(r *faultRun) workload {
+		var all workloads
+		for _, start := range starts {
+			all = append(all, start(r))
+		}
+		return all
+	}
+}
 
-func (noWorkload) progress() {}
-func (noWorkload) verify()   {}
-func (noWorkload) finish()   {}
+func noClients(*faultRun) workload { return workloads{} }
+
+func (all workloads) progress() { all.each(workload.progress) }
+func (all workloads) verify()   { all.each(workload.verify) }
+func (all workloads) finish()   { all.each(workload.finish) }
+
+func (all workloads) each(step func(workload)) {
+	for _, w := range all {
+		step(w)
+	}
+}
 
 // clients repeats requests until it is stopped, and records their results. Workloads embed it.
 type clients struct {
