@@ -3,9 +3,9 @@
 bench: build ## print the figures: start, memory, binary size, add of 256 MiB
 	go test -run '^$$' -bench . -skip 'BenchmarkAttack|BenchmarkOldCluster|BenchmarkCold' -benchtime 1x -timeout 15m ./test/itest
 
-TIMED_TESTS := FaultsWithTimeLimits LongListOfManyFiles LimitsOfInputs Events Overview Office WithoutMajority \
-	GatewayAsksTheClusterFirst GatewayServesOnlyWhatIsPinned GatewayStreamsFromAnotherPeer FilesFillTheCluster \
-	CommandLineEvents WritesWhileAMemberCatchesUp UnavailablePins AppendsToALongLog KuboAndCurlShareTheRate \
+TIMED_TESTS := FaultsWithTimeLimits FilesAndNamesOnASharedCluster RequestsOnASharedCluster Events Overview Office WithoutMajority \
+	GatewayAsksTheClusterFirst GatewayServesOnlyWhatIsPinned AddsAndReadsOnASharedCluster FilesFillTheCluster \
+	CommandLineOnASharedCluster WritesWhileAMemberCatchesUp UnavailablePins AppendsToALongLog KuboAndCurlShareTheRate \
 	EveryListenerInEveryState
 bench-limits: build ## run the tests that have limits on time with those limits, one by one; needs a quiet machine
 	UNDERLAY_TIMED=1 $(TEST_PROGRAMS) -v -p 1 -parallel 1 ./test/itest ./test/uitest \

@@ -198,9 +198,7 @@ func addNamed(p *Peer, query, at, token string) (int, error) {
 }
 
 // Clients publish under keys of their own only. An administrator may use every key.
-func TestOwnersOfNames(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testOwnersOfNames(t *testing.T, c *Cluster) {
 	ann, bob, root := mustToken(t, c.Peers[0], `"add", "pin"`),
 		mustToken(t, c.Peers[0], `"add", "pin"`), mustToken(t, c.Peers[0], `"admin"`)
 	content, other := "/ipfs/"+InlineCID("content"), "/ipfs/"+InlineCID("other")

@@ -198,9 +198,7 @@ func revokeWhileFrozen(t *testing.T, c *Cluster) {
 
 // Stock clients work with tokens and with users. A burst of wrong credentials is limited, and does
 // not affect valid ones.
-func TestStockClientsWithCredentials(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testStockClientsWithCredentials(t *testing.T, c *Cluster) {
 	token := mustToken(t, c.Peers[0], `"add", "pin"`)
 	if _, err := c.Peers[1].post("/access/users",
 		`{"name": "alice", "password": "correct horse", "scopes": ["add", "pin"]}`); err != nil {

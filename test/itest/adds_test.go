@@ -35,9 +35,7 @@ func addOver(t *testing.T, p *Peer, content []byte, car string) {
 
 // Adding content that others have pinned leaves their pin unchanged. The owner of a pin changes the
 // options that an add names, and cannot weaken the others.
-func TestAddsLeaveOtherPinsAlone(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testAddsLeaveOtherPinsAlone(t *testing.T, c *Cluster) {
 	content := []byte("content of two owners")
 	cid := c.Peers[0].mustAdd(t, content, "cid-version=1")
 	car, err := c.Peers[0].RPC("dag/export", cid)

@@ -27,9 +27,7 @@ type badRequest struct {
 
 // Every route of every API refuses invalid requests with a 4xx and a message about the fault. They
 // change nothing.
-func TestBadRequests(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testBadRequests(t *testing.T, c *Cluster) {
 	p := c.Peers[0]
 	kept := c.add(p, []byte("must stay as it is"), "pin-name=kept")
 	before := p.state(t)

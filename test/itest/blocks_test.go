@@ -49,9 +49,7 @@ func (p *Peer) repoSize() (n int, err error) {
 }
 
 // Every peer serves unpinned content of another one, through the RPC API and through the gateway.
-func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testUnpinnedContentOfAnotherPeer(t *testing.T, c *Cluster) {
 	for i, size := range []int{1, 5_000, 3 << 20} {
 		content := testkit.Noise(uint64(i), size)
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")

@@ -21,9 +21,7 @@ func (p *Peer) owners(cid string) (names []string, err error) {
 }
 
 // Other owners cannot remove or rename somebody's pin. A pin exists until its last claim ends.
-func TestPinsOfSeveralOwners(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testPinsOfSeveralOwners(t *testing.T, c *Cluster) {
 	aliceID, alice, err := c.Peers[0].MakeToken("alice", `"add", "pin"`)
 	if err != nil {
 		t.Fatal(err)

@@ -123,9 +123,7 @@ func testCommandLineAtATerminal(t *testing.T, c *Cluster) {
 }
 
 // `underlay events` prints events live. Another peer continues after any of them.
-func TestCommandLineEvents(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testCommandLineEvents(t *testing.T, c *Cluster) {
 	u := c.shell()
 	cmd := exec.Command(u.exe, "events", "--json", "--type=pinned,unpinned", "--count=2",
 		"--timeout=1m")

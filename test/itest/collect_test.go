@@ -27,9 +27,7 @@ func startCollecting(t *testing.T, peers ...*Peer) *clients {
 // Clients add, pin and unpin through all peers while every peer runs garbage collections. In the
 // end every peer holds all blocks of every acknowledged pin, and a last collection leaves no
 // others.
-func TestCollectionsUnderLoad(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testCollectionsUnderLoad(t *testing.T, c *Cluster) {
 	start, seed := c.startBlocks(), testkit.Seed(t)
 	over := time.After(time.Duration(testkit.Scaled(5, 120)) * time.Second)
 	collectors, l, folders := startCollecting(t, c.Peers...), c.startLoad(""), newClients(t, 0)
@@ -105,9 +103,7 @@ func (l *load) addFolder(p *Peer, dir, label string) error {
 }
 
 // Garbage collections spare the blocks that a peer has fetched for a pin so far.
-func TestCollectionWhilePeersFetch(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testCollectionWhilePeersFetch(t *testing.T, c *Cluster) {
 	start := c.startBlocks()
 	content := testkit.Noise(testkit.Seed(t), testkit.Scaled(24, 200)<<20)
 	collectors := startCollecting(t, c.Peers[1:]...)

@@ -224,9 +224,7 @@ func TestRemovalSparesTheLastCopy(t *testing.T) {
 }
 
 // The response to a change of the default has the new number, through a follower too.
-func TestChangeOfCopiesIsShownAtOnce(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testChangeOfCopiesIsShownAtOnce(t *testing.T, c *Cluster) {
 	u := c.shell()
 	for i := range 6 {
 		p, want := c.Peers[i%3], []string{"2", "all"}[i%2]
@@ -237,9 +235,7 @@ func TestChangeOfCopiesIsShownAtOnce(t *testing.T) {
 }
 
 // A follower's next request sees the start or the end of a drain that it has just acknowledged.
-func TestDrainCountsAtOnce(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testDrainCountsAtOnce(t *testing.T, c *Cluster) {
 	for i := range 12 {
 		p, draining := c.Peers[i%3], i%2 == 0
 		c.must(p.Do([]string{http.MethodPost, http.MethodDelete}[i%2],

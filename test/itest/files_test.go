@@ -151,9 +151,7 @@ func TestPeerCatchesUpWithFiles(t *testing.T) {
 }
 
 // files/ls of a large directory does not slow down later commands.
-func TestLongListOfManyFiles(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testLongListOfManyFiles(t *testing.T, c *Cluster) {
 	entries := testkit.Scaled(1000, 10_000)
 	dir := t.TempDir()
 	for n := range entries {

@@ -12,8 +12,7 @@ import (
 )
 
 // The gateway streams an unpinned file of another peer. The first byte does not wait for the rest.
-func TestGatewayStreamsFromAnotherPeer(t *testing.T) {
-	c := Start(t)
+func testGatewayStreamsFromAnotherPeer(t *testing.T, c *Cluster) {
 	var firsts, wholes []time.Duration
 	for i := range 5 {
 		content := testkit.Noise(uint64(i), 20<<20)

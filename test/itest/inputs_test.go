@@ -112,9 +112,7 @@ func testTimesInAllForms(t *testing.T, c *Cluster) {
 
 // Inputs up to the limits in docs/reference/limits.md are accepted, and larger ones refused within
 // a second. Each row of the table has a check here.
-func TestLimitsOfInputs(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testLimitsOfInputs(t *testing.T, c *Cluster) {
 	checks := limitChecks(t, c.Peers[0], c.shell())
 	maps.Copy(checks, costlyChecks(t, c.Peers[0], c.shell()))
 	page := testkit.ReadFile(t, filepath.Join(root(), "docs", "reference", "limits.md"))

@@ -34,9 +34,7 @@ func nodeID(t testing.TB, through *Peer, node string) (id, answeredBy string) {
 
 // A request through the balancer reaches the peer that its header selects. Every answer has the ID
 // of the peer that gave it.
-func TestAPeerIsAddressedThroughTheBalancer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testAPeerIsAddressedThroughTheBalancer(t *testing.T, c *Cluster) {
 	b := c.Balance()
 	seen, nodes := make(map[string]bool), make(map[string]bool)
 	for range 2 * len(c.Peers) {
@@ -164,9 +162,7 @@ func holdsBlock(p *Peer, cid string) error {
 
 // A garbage collection after an unpin removes the blocks from all peers, through whichever peers
 // the requests go.
-func TestCollectionFollowsAnUnpinThroughAnotherPeer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testCollectionFollowsAnUnpinThroughAnotherPeer(t *testing.T, c *Cluster) {
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	kept := c.add(first, []byte("kept"), "cid-version=1")
 	for name, collect := range map[string]func(*Peer) (string, error){

@@ -75,9 +75,7 @@ func (k *plainKubo) run(args ...string) string {
 
 // Stock kubo uses the cluster as a remote pinning service, on both ports and through a balancer. It
 // pins content that only its own node has.
-func TestPinRemoteOfKubo(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testPinRemoteOfKubo(t *testing.T, c *Cluster) {
 	b, k := c.Balance(), startPlainKubo(t)
 	file := filepath.Join(t.TempDir(), "file")
 	for n, endpoint := range []string{b.PSA, b.API + "/psa"} {

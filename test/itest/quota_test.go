@@ -121,9 +121,7 @@ func (p *Peer) countPins(t *testing.T) int {
 
 // Every way to pin counts for the quota of its credential. Over the quota it fails with an error in
 // the format of its API, and changes nothing.
-func TestQuotaOnEveryWayToPin(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testQuotaOnEveryWayToPin(t *testing.T, c *Cluster) {
 	ways := waysToPin()
 	_, few := c.Peers[0].makeLimited(t, fmt.Sprintf(`"max_pins": %d`, len(ways)))
 	_, small := c.Peers[0].makeLimited(t, `"max_bytes": 1500`)
@@ -235,9 +233,7 @@ func (c *Cluster) updateOfLimited(t *testing.T, add wayToPin) {
 }
 
 // A pin of unknown size counts when a peer has fetched it, and is removed if it exceeds the quota.
-func TestQuotaOfWhatIsFetched(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testQuotaOfWhatIsFetched(t *testing.T, c *Cluster) {
 	small := c.Peers[0].mustPut(t, bytes.Repeat([]byte{1}, 700))
 	large := c.Peers[0].mustPut(t, bytes.Repeat([]byte{2}, 900))
 	_, token := c.Peers[0].makeLimited(t, `"max_bytes": 1500`)

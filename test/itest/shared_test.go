@@ -4,9 +4,9 @@ import (
 	"testing"
 )
 
-// sharedTest is a test that needs only a cluster with the default settings. It stops no peer and
-// changes no setting or credential. It uses content of its own and ignores all other content, so
-// that it passes alone and in any order.
+// sharedTest is a test that needs no cluster of its own. It uses content and credentials of its own
+// and ignores all others, so that it passes alone and in any order. A test that needs an empty
+// cluster is the first of its table, and one that stops a peer or changes a setting is the last.
 type sharedTest struct {
 	name string
 	run  func(*testing.T, *Cluster)
@@ -15,7 +15,10 @@ type sharedTest struct {
 // share runs tests on one cluster, one after the other. The invariants are checked after each.
 func share(t *testing.T, tests []sharedTest) {
 	t.Parallel()
-	c := Start(t)
+	runShared(t, Start(t), tests)
+}
+
+func runShared(t *testing.T, c *Cluster, tests []sharedTest) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			own := *c
@@ -46,6 +49,7 @@ func TestPinsOnASharedCluster(t *testing.T) {
 
 func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 	share(t, []sharedTest{
+		{"UnpinnedContentOfAnotherPeer", testUnpinnedContentOfAnotherPeer}, // first
 		{"WriteHereReadThere", testWriteHereReadThere},
 		{"UnpinnedBlocksAreThoseOfTheCluster", testUnpinnedBlocksAreThoseOfTheCluster},
 		{"AnswersDoNotDependOnThePeer", testAnswersDoNotDependOnThePeer},
@@ -61,6 +65,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"ShardThroughAnotherPeer", testShardThroughAnotherPeer},
 		{"LargeBlocks", testLargeBlocks},
 		{"LargestBlockInFiles", testLargestBlockInFiles},
+		{"GatewayStreamsFromAnotherPeer", testGatewayStreamsFromAnotherPeer},
 	})
 }
 
@@ -76,11 +81,13 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"StoredRecordsApplyAtOnce", testStoredRecordsApplyAtOnce},
 		{"PublishPins", testPublishPins},
 		{"LoopsShowSignsOfLife", testLoopsShowSignsOfLife},
+		{"LongListOfManyFiles", testLongListOfManyFiles},
 	})
 }
 
 func TestCommandLineOnASharedCluster(t *testing.T) {
 	share(t, []sharedTest{
+		{"CommandLineEvents", testCommandLineEvents}, // first
 		{"CommandLineExitCodes", testCommandLineExitCodes},
 		{"CommandLineCompletion", testCommandLineCompletion},
 		{"CommandLineAtATerminal", testCommandLineAtATerminal},
@@ -93,5 +100,44 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"BadStarts", testBadStarts},
 		{"MirrorCommands", testMirrorCommands},
 		{"LeadByCommand", testLeadByCommand},
+	})
+}
+
+func TestStatusAndCopiesOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"StatusShowsProgress", testStatusShowsProgress},                 // first; it leaves no pin
+		{"ListingsBySelection", testListingsBySelection},                 // needs an empty pinset too
+		{"ChangeOfCopiesIsShownAtOnce", testChangeOfCopiesIsShownAtOnce}, // ends with the default
+		{"DrainCountsAtOnce", testDrainCountsAtOnce},                     // last
+	})
+}
+
+func TestCollectionsOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"CollectionsUnderLoad", testCollectionsUnderLoad}, // first
+		{"CollectionWhilePeersFetch", testCollectionWhilePeersFetch},
+		{"CollectionFollowsAnUnpinThroughAnotherPeer", testCollectionFollowsAnUnpinThroughAnotherPeer},
+	})
+}
+
+func TestRequestsOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"PinRemoteOfKubo", testPinRemoteOfKubo}, // first
+		{"BadRequests", testBadRequests},
+		{"LimitsOfInputs", testLimitsOfInputs},
+		{"APeerIsAddressedThroughTheBalancer", testAPeerIsAddressedThroughTheBalancer}, // last
+	})
+}
+
+func TestCredentialsOnASharedCluster(t *testing.T) {
+	t.Parallel()
+	runShared(t, startWithAdmin(t, ""), []sharedTest{
+		{"QuotaOfWhatIsFetched", testQuotaOfWhatIsFetched}, // first
+		{"QuotaOnEveryWayToPin", testQuotaOnEveryWayToPin},
+		{"OwnersOfNames", testOwnersOfNames},
+		{"AddsLeaveOtherPinsAlone", testAddsLeaveOtherPinsAlone},
+		{"PinsOfSeveralOwners", testPinsOfSeveralOwners},
+		{"StreamsEndWithTheirCredential", testStreamsEndWithTheirCredential},
+		{"StockClientsWithCredentials", testStockClientsWithCredentials}, // last
 	})
 }

@@ -165,9 +165,7 @@ func (c *Cluster) pages(url string) (names []string, pages int) {
 }
 
 // Lists can be filtered by name, metadata and status, and read page by page through any peer.
-func TestListingsBySelection(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testListingsBySelection(t *testing.T, c *Cluster) {
 	var lines []string
 	for i := range 100 {
 		name := fmt.Sprintf("%s/%02d", []string{"red", "green"}[i%2], i)
@@ -223,9 +221,7 @@ func TestListingsBySelection(t *testing.T) {
 }
 
 // While a peer fetches a pin, the status shows the blocks that it already has.
-func TestStatusShowsProgress(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testStatusShowsProgress(t *testing.T, c *Cluster) {
 	leaf := c.Peers[0].mustAdd(t, []byte("a leaf that is there"), "pin=false&cid-version=1")
 	// Two blocks of the DAG are on one peer, and the third is missing.
 	root, err := c.Peers[0].putDAG("", fmt.Sprintf(`{"leaf":{"/":%q},"nowhere":{"/":%q}}`, leaf,

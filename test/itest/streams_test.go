@@ -37,9 +37,7 @@ func (p *Peer) openStream(t *testing.T, url, token string) <-chan error {
 
 // Endless streams end on all peers after their credential is revoked or has expired. They end with
 // an error, so that they do not look complete.
-func TestStreamsEndWithTheirCredential(t *testing.T) {
-	t.Parallel()
-	c := startWithAdmin(t, "")
+func testStreamsEndWithTheirCredential(t *testing.T, c *Cluster) {
 	id, token, err := c.Peers[0].MakeToken("revoked", `"admin"`)
 	if err != nil {
 		t.Fatal(err)
