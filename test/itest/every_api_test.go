@@ -12,7 +12,7 @@ import (
 
 // Three peers get one of everything, and lose their leader. The survivors give the same answers as
 // before, and accept writes through every API. The old leader returns and serves those writes.
-// This is the cluster of `make test`, and CI also runs it with the race detector.
+// This is the cluster of `make test`. `make test-more` runs it with the race detector.
 func TestEveryAPIOutlivesTheLeader(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, 3, newDirectory(t))

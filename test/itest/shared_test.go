@@ -128,16 +128,3 @@ func TestRequestsOnASharedCluster(t *testing.T) {
 		{"APeerIsAddressedThroughTheBalancer", testAPeerIsAddressedThroughTheBalancer}, // last
 	})
 }
-
-func TestCredentialsOnASharedCluster(t *testing.T) {
-	t.Parallel()
-	runShared(t, startWithAdmin(t, ""), []sharedTest{
-		{"QuotaOfWhatIsFetched", testQuotaOfWhatIsFetched}, // first
-		{"QuotaOnEveryWayToPin", testQuotaOnEveryWayToPin},
-		{"OwnersOfNames", testOwnersOfNames},
-		{"AddsLeaveOtherPinsAlone", testAddsLeaveOtherPinsAlone},
-		{"PinsOfSeveralOwners", testPinsOfSeveralOwners},
-		{"StreamsEndWithTheirCredential", testStreamsEndWithTheirCredential},
-		{"StockClientsWithCredentials", testStockClientsWithCredentials}, // last
-	})
-}

@@ -1,0 +1,16 @@
+package itest
+
+import "testing"
+
+func TestCredentialsOnASharedCluster(t *testing.T) {
+	t.Parallel()
+	runShared(t, startWithAdmin(t, ""), []sharedTest{
+		{"QuotaOfWhatIsFetched", testQuotaOfWhatIsFetched}, // first
+		{"QuotaOnEveryWayToPin", testQuotaOnEveryWayToPin},
+		{"OwnersOfNames", testOwnersOfNames},
+		{"AddsLeaveOtherPinsAlone", testAddsLeaveOtherPinsAlone},
+		{"PinsOfSeveralOwners", testPinsOfSeveralOwners},
+		{"StreamsEndWithTheirCredential", testStreamsEndWithTheirCredential},
+		{"StockClientsWithCredentials", testStockClientsWithCredentials}, // last
+	})
+}
