@@ -62,7 +62,7 @@ func forgottenNodes(p *watchedPair) {
 func unreachableServer(p *watchedPair) {
 	p.link.forget(math.MaxInt64)
 	p.nodes.forget(math.MaxInt64)
-	testkit.Await(p.t, "a second control is dialled",
+	testkit.Eventually(p.t, time.Minute, "a second control is dialled",
 		func() bool { return p.link.accepted.Load() > 2 })
 	p.expectOpen(p.linkConn)
 	p.expectOpen(p.nodeConn)
