@@ -14,7 +14,7 @@ import (
 // The gateway streams an unpinned file of another peer. The first byte does not wait for the rest.
 func testGatewayStreamsFromAnotherPeer(t *testing.T, c *Cluster) {
 	var firsts, wholes []time.Duration
-	for i := range 5 {
+	for i := range testkit.Scaled(3, 5) {
 		content := testkit.Noise(uint64(i), 20<<20)
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")
 		began := time.Now()
@@ -35,7 +35,8 @@ func testGatewayStreamsFromAnotherPeer(t *testing.T, c *Cluster) {
 	}
 	slices.Sort(firsts)
 	t.Logf("first byte: %s, whole files of 20 MiB: %s", firsts, wholes)
-	if limit := TimeLimit(500 * time.Millisecond); firsts[2] > limit { // 50 ms on an idle machine
-		t.Errorf("median time to the first byte: %s, want at most %s", firsts[2], limit)
+	median, limit := firsts[len(firsts)/2], TimeLimit(500*time.Millisecond) // 50 ms when idle
+	if median > limit {
+		t.Errorf("median time to the first byte: %s, want at most %s", median, limit)
 	}
 }

@@ -75,8 +75,8 @@ func addManyFiles(t *testing.T, c *Cluster, b *Peer) {
 	}
 	// The stock client reads the response while it sends.
 	for _, api := range []string{b.API, c.Peers[0].API} {
-		out := IPFS(t, "--api", Multiaddr(api), "add", "-r", "--progress", root()+"/peer")
-		if !strings.Contains(out, "added") || !strings.Contains(out, "peer/peer.go") {
+		out := IPFS(t, "--api", Multiaddr(api), "add", "-r", "--progress", root()+"/peer/members")
+		if !strings.Contains(out, "added") || !strings.Contains(out, "members/book.go") {
 			t.Errorf("ipfs add through %s printed %s", api, out)
 		}
 	}
