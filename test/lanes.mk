@@ -42,15 +42,20 @@ COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
 OBJECTS := ./test/s3test
 WEEK := ./test/week
-CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|CIDProfiles|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
-# Cluster tests with repeated faults, with attacks, or with bursts of thousands of unavailable pins.
-FAULTS = ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders)$$|$(BURSTS)
+CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|CIDProfiles|ComeBackPage|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
+# Cluster tests with attacks, or with one fault after another.
+FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders|DamagedDisk)$$
+FAULTS := $(FAULTS)|^Test(HolderGoesInTheMiddle|LostCopyDoesNotCount|MirrorRenewalKeepsTwoCopies|MachinesThatEnd)$$
+FAULTS := $(FAULTS)|^TestLoseEveryMachine$$/^directory
+# Cluster tests with thousands of pins or appends.
+LARGE := ^Test((ReplacedDiskBeside)?UnavailablePins|CollectionDuringRestore|SmallJobsDoNotGrowWithThePins|AppendsToALongLog)$$
 # Cluster tests with the previous release, apart from the rolling upgrade.
 TWO_RELEASES := ^Test(NewMixedCluster|JoinFromASnapshotOfThePreviousRelease|MirrorGrowsAcrossReleases|ColdPacksSurviveARollback|OwnCIDsIgnoreImportSettings)$$
 # The test in a browser and the shape of TestWeek that make test-all has. make test-more has the other shapes, and all
 # tests in a browser.
 FIRST_BROWSER := ^TestPages$$/^add$$
 FIRST_WEEK := ^TestWeek$$/^three_peers$$
+MORE_CLUSTERS := $(FAULTS)|$(LARGE)|$(TWO_RELEASES)
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/dockertest ./test/kubetest ./bench
@@ -78,12 +83,12 @@ lane-programs:
 lane-quick-clusters:
 	@$(TEST_PROGRAMS) $(PARALLEL) -run '$(QUICK_CLUSTERS)' ./test/itest
 lane-clusters:
-	@$(TEST_PROGRAMS) $(PARALLEL) -skip '^TestProgramsStart$$|$(QUICK_CLUSTERS)|$(CLIENTS)|$(FAULTS)|$(TWO_RELEASES)' ./test/itest
+	@$(TEST_PROGRAMS) $(PARALLEL) -skip '^TestProgramsStart$$|$(QUICK_CLUSTERS)|$(CLIENTS)|$(MORE_CLUSTERS)' ./test/itest
 lane-suites:
-	@$(TEST_PROGRAMS) -p 1 -parallel $(CORES) -run '$(FIRST_BROWSER)|$(FIRST_WEEK)|^TestBelief$$' ./test/uitest $(WEEK); status=$$?; \
+	@$(TEST_PROGRAMS) -p 2 -run '$(FIRST_BROWSER)|$(FIRST_WEEK)|^TestBelief$$' ./test/uitest $(WEEK); status=$$?; \
 	$(TEST_PROGRAMS) -parallel $(CORES) -skip '$(CLIENTS)' $(OBJECTS) && exit $$status
 lane-faults:
-	@$(TEST_PROGRAMS) -parallel $$(($(CORES) + 1)) -run '$(FAULTS)|$(TWO_RELEASES)' ./test/itest; status=$$?; \
+	@$(TEST_PROGRAMS) -parallel $$(($(CORES) + 1)) -run '$(MORE_CLUSTERS)' ./test/itest; status=$$?; \
 	$(TEST_PROGRAMS) -skip '$(FIRST_WEEK)' $(WEEK) && exit $$status
 # The contract tests run the program. They look at its file, so Go's test cache notices a change.
 # A fuzz target looks for its corpus by an absolute path, so a new clone would find no cached result of its package.
