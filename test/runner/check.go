@@ -63,7 +63,7 @@ func (c check) runLane(ctx context.Context, name string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	output := &lineWriter{line: c.report.addLine}
+	output := &lineWriter{line: func(line string) { c.report.addLine(name, line) }}
 	cmd := c.command(name)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.WaitDelay = time.Second // a failed test may leave a process that holds the output open

@@ -38,6 +38,16 @@ func TestStages(t *testing.T) {
 	}
 }
 
+func TestFailedPackageSparesTheTestsOfAnotherLane(t *testing.T) {
+	r := newReport(new(strings.Builder))
+	r.addLine("a", events("run TestA"))
+	r.addLine("b", events("run TestB"))
+	r.addLine("a", events("fail"))
+	if got := join(r.failed); got != "p TestA" {
+		t.Errorf("failed: %s, want only p TestA", got)
+	}
+}
+
 func TestSlowestTests(t *testing.T) {
 	var input strings.Builder
 	add := func(pkg, action, test, rest string) {

@@ -24,8 +24,11 @@ type event struct {
 	Elapsed                                   float64
 }
 
-// test is a test or a subtest. Without a name it is its whole package.
-type test struct{ pkg, name string }
+// test is a test or a subtest. Without a name it is its whole package. Two lanes may run tests of
+// the same package at once.
+type test struct{ lane, pkg, name string }
+
+func (t test) inSameRun(other test) bool { return t.lane == other.lane && t.pkg == other.pkg }
 
 func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name) }
 
@@ -52,7 +55,7 @@ func newReport(out io.Writer) *report {
 }
 
 // addLine takes a line of a lane's output.
-func (r *report) addLine(line string) {
+func (r *report) addLine(lane, line string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var e event
@@ -60,7 +63,7 @@ func (r *report) addLine(line string) {
 		fmt.Fprintln(r.out, line)
 		return
 	}
-	r.add(e)
+	r.add(lane, e)
 }
 
 func (r *report) endLane(name string, c cost) {
@@ -69,10 +72,10 @@ func (r *report) endLane(name string, c cost) {
 	r.times.lanes = append(r.times.lanes, laneCost{name, c})
 }
 
-func (r *report) add(e event) {
+func (r *report) add(lane string, e event) {
 	name, _, isSubtest := strings.Cut(e.Test, "/")
-	t := test{strings.TrimPrefix(e.Package, modulePrefix), name}
-	exact := test{t.pkg, e.Test}
+	t := test{lane, strings.TrimPrefix(e.Package, modulePrefix), name}
+	exact := test{lane, t.pkg, e.Test}
 	r.times.add(exact, e)
 	switch e.Action {
 	case "build-output":
@@ -132,11 +135,11 @@ func (r *report) endPackage(pkg test, e event) {
 		r.printf("ok %s (%.0f s)", pkg, e.Elapsed)
 	case "fail":
 		for t := range r.running { // a panic or a timeout has ended them
-			if t.pkg == pkg.pkg {
+			if t.inSameRun(pkg) {
 				r.endTest(t, "fail")
 			}
 		}
-		if !slices.ContainsFunc(r.failed, func(t test) bool { return t.pkg == pkg.pkg }) {
+		if !slices.ContainsFunc(r.failed, pkg.inSameRun) {
 			r.failed = append(r.failed, pkg)
 		}
 		r.printf("FAIL %s\n%s", pkg, strings.Join(r.output[pkg], ""))

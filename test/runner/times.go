@@ -56,8 +56,8 @@ func (m *times) add(t test, e event) {
 		m.addAttribute(t, e.Key, e.Value)
 	case t.name == "":
 		if strings.Contains(e.Output, "\t(cached)") { // the figures are those of an earlier run
-			maps.DeleteFunc(m.tests, func(other test, _ cost) bool { return other.pkg == t.pkg })
-			m.waits = slices.DeleteFunc(m.waits, func(w longWait) bool { return w.test.pkg == t.pkg })
+			maps.DeleteFunc(m.tests, func(other test, _ cost) bool { return t.inSameRun(other) })
+			m.waits = slices.DeleteFunc(m.waits, func(w longWait) bool { return t.inSameRun(w.test) })
 		}
 	case e.Action == "pause", e.Action == "run" && !strings.Contains(t.name, "/"):
 		m.tests[t] = cost{processor: m.tests[t].processor}
