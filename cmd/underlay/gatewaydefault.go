@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -20,14 +21,21 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// markGatewayLocal creates localGatewayFile if the data directory lacks it.
-func markGatewayLocal(dataDir string) error {
+// markGatewayLocal creates localGatewayFile if the data directory lacks it. A peer that has run
+// before only warns of a failure, because it must start on a full disk too.
+func markGatewayLocal(dataDir string, logger *slog.Logger) error {
 	marker := filepath.Join(dataDir, localGatewayFile)
 	if exists(marker) {
-		return nil // a peer with a full disk must still start
+		return nil
 	}
 	if err := datadir.Create(dataDir); err != nil {
 		return err
 	}
-	return disk.WritePrivate(marker, nil)
+	err := disk.WritePrivate(marker, nil)
+	if err != nil && datadir.HasPeer(dataDir) {
+		logger.Warn("a rollback to 0.8 would open the gateway to the network; set gateway.listen, or "+
+			"repair the disk and restart this peer", "error", err)
+		return nil
+	}
+	return err
 }

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -27,9 +29,23 @@ func TestDefaultGatewayAddress(t *testing.T) {
 		if conf.Gateway.Listen != "127.0.0.1:8080" {
 			t.Errorf("%s: the gateway is on %s", name, conf.Gateway.Listen)
 		}
-		testkit.Must(t, markGatewayLocal(data))
+		testkit.Must(t, markGatewayLocal(data, slog.New(slog.DiscardHandler)))
 		if _, err := os.Stat(filepath.Join(data, "gateway-is-local")); err != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// A marker that cannot be written stops only a new peer. One with data starts, and warns.
+func TestGatewayMarkerCannotBeWritten(t *testing.T) {
+	for file, starts := range map[string]bool{"data/cluster/log/meta": true, "data/other": false} {
+		data := filepath.Join(testkit.TempTree(t, map[string]string{file: ""}), "data")
+		undo := testkit.MakeReadOnly(t, data)
+		var log strings.Builder
+		err := markGatewayLocal(data, slog.New(slog.NewTextHandler(&log, nil)))
+		undo()
+		if (err == nil) != starts || strings.Contains(log.String(), "gateway.listen") != starts {
+			t.Errorf("with %s: got the error %v and the log %q", file, err, log.String())
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 
 // prepareDataDir writes the files that must exist before the listeners serve.
 func (d *daemon) prepareDataDir() error {
-	if err := markGatewayLocal(d.conf.DataDir); err != nil {
+	if err := markGatewayLocal(d.conf.DataDir, d.logger); err != nil {
 		return err
 	}
 	if err := d.tokens.createAdmin(d.conf); err != nil || d.automatic == nil {
