@@ -102,14 +102,16 @@ func TestHiddenSpellings(t *testing.T) {
 // An unknown command sends nothing, and its error names the intended one, whatever flags follow.
 func TestSuggestedCommands(t *testing.T) {
 	for line, meant := range map[string]string{
-		"backups": "backup ls", "backups prune --dry-run": "backup ls", "import pins": "adopt",
+		"backups": "backup ls", "backups prune --dry-run": "backup prune", "import pins": "adopt",
+		"backups check": "backup check", "backups stop": "backup stop",
 		"import --dry-run /mnt/kubo": "adopt", "names log shop": "names history",
 		"recover bafkqaalb": "pin recover", "statsu": "status",
 	} {
 		_, stderr, code := command(t, func(_ http.ResponseWriter, r *http.Request) {
 			t.Errorf("%s: unexpected %s %s", line, r.Method, r.URL.Path)
 		}, strings.Fields(line)...)
-		if code != cli.ExitUsage || !strings.Contains(stderr, `did you mean "underlay `+meant+`"`) {
+		_, suggested, _ := strings.Cut(stderr, "did you mean")
+		if code != cli.ExitUsage || !strings.Contains(suggested, `"underlay `+meant+`"`) {
 			t.Errorf("%s: exit code %d, %q, want the suggestion %q", line, code, stderr, meant)
 		}
 	}

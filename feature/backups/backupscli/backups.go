@@ -31,8 +31,9 @@ func listCommand(g *cli.Globals) *cobra.Command {
 
 func checkCommand(g *cli.Globals) *cobra.Command {
 	return g.WriteCommand(&cobra.Command{
-		Use:   "check [PLACE]",
-		Short: "Read all snapshots and packs, and name what is damaged",
+		Use:        "check [PLACE]",
+		SuggestFor: []string{"backups"},
+		Short:      "Read all snapshots and packs, and name what is damaged",
 		Long: "Read all snapshots and their packs, and compare every block with its CID. The command " +
 			"names damaged and missing files, and the content that is lost with them; it fails if there " +
 			"is any, or if the latest snapshot is incomplete. The next backup writes lost blocks " +
@@ -49,8 +50,9 @@ func checkCommand(g *cli.Globals) *cobra.Command {
 func pruneCommand(g *cli.Globals) *cobra.Command {
 	r := api.BackupRequest{Kind: api.JobPrune}
 	cmd := &cobra.Command{
-		Use:   "prune",
-		Short: "Remove expired snapshots, and the packs that only they need",
+		Use:        "prune",
+		SuggestFor: []string{"backups"},
+		Short:      "Remove expired snapshots, and the packs that only they need",
 		Long: "Remove the snapshots that the settings backup.keep_* do not keep, and the packs that " +
 			"only they need, or that a failed backup has left. Every backup does this too.",
 	}
@@ -62,8 +64,9 @@ func pruneCommand(g *cli.Globals) *cobra.Command {
 
 func stopJobCommand(g *cli.Globals) *cobra.Command {
 	return g.WriteCommand(&cobra.Command{
-		Use:   "stop",
-		Short: "Stop the running backup, check, prune or restore",
+		Use:        "stop",
+		SuggestFor: []string{"backups"},
+		Short:      "Stop the running backup, check, prune or restore",
 		Long: "Stop the running backup, check, prune or restore. If none runs, stop the peers from " +
 			"reading the destination after a restore; content that they have not fetched stays missing.",
 	}, func(ctx context.Context, s *cli.Session, _ []string) error {
