@@ -10,5 +10,5 @@
 //
 // Start reading at reconcile.go. unavailable.go, lane.go and probe.go handle unavailable pins.
 // retry.go ends their waits early. tracker.go shows the same data as the pin tracker of IPFS
-// Cluster. node.go lists what the reconciler needs of its node.
+// Cluster. node.go has the interfaces for the IPFS node and its local pins.
 package reconcile

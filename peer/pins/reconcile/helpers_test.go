@@ -271,7 +271,7 @@ func (r *rig) eventually(what string, ok func() bool) {
 	r.within(testTimeout, what, ok)
 }
 
-// within is eventually with another limit.
+// within polls until ok returns true, and fails the test after the limit.
 func (r *rig) within(limit time.Duration, what string, ok func() bool) {
 	r.t.Helper()
 	testkit.Eventually(r.t, limit, what, func() bool {

@@ -26,7 +26,7 @@ const (
 )
 
 // memoryNode is a node for the virtual clock. It loses no blocks, and relies on no base.
-// TestNodeContract holds it to the behaviour of the real one.
+// TestNodeContract checks that it behaves like the real one.
 type memoryNode struct {
 	locks   ipfs.LocalPins // the real locks, which need no node
 	changed syncs.Broadcast

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// Node is what the reconciler needs of a node, apart from its local pins.
+// Node gives the reconciler the ID, the addresses and the blocks of an IPFS node.
 type Node interface {
 	ID() peer.ID
 	// Addrs returns the node's addresses, each with its ID at the end.

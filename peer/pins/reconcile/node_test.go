@@ -38,7 +38,7 @@ const (
 	asOutsider
 )
 
-// The node in memory does what the real one does. The reconciler does not run.
+// The node in memory and the real node pass the same checks. The reconciler does not run.
 func TestNodeContract(t *testing.T) {
 	for name, check := range map[string]func(*rig){
 		"local pins":         checkLocalPins,
