@@ -131,6 +131,6 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		}
 	}
 	if after := p.state(t); after != before {
-		t.Errorf("refused requests have changed the cluster from\n%s\nto\n%s", before, after)
+		t.Errorf("refused requests have changed the cluster:\n%s", difference(before, after))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -30,6 +31,7 @@ type badRequest struct {
 func testBadRequests(t *testing.T, c *Cluster) {
 	p := c.Peers[0]
 	kept := c.add(p, []byte("must stay as it is"), "pin-name=kept")
+	p.awaitSettledRequests(t)
 	before := p.state(t)
 	for _, requests := range []func(kept string) []badRequest{restRequests, optionRequests,
 		bulkRequests, accessRequests, pinningRequests, rpcRequests} {
@@ -44,7 +46,7 @@ func testBadRequests(t *testing.T, c *Cluster) {
 		t.Errorf("pin/rm from another web site: status %d, want 403", code)
 	}
 	if after := p.state(t); after != before {
-		t.Errorf("invalid requests have changed the cluster from\n%s\nto\n%s", before, after)
+		t.Errorf("invalid requests have changed the cluster:\n%s", difference(before, after))
 	}
 }
 
@@ -65,6 +67,21 @@ func crossOrigin(t *testing.T, url string) int {
 	return resp.StatusCode
 }
 
+// awaitSettledRequests waits until the pinning requests no longer change by themselves. A request
+// shows its progress in Info until the leader has recorded that its content is held.
+func (p *Peer) awaitSettledRequests(t *testing.T) {
+	t.Helper()
+	Eventually(t, time.Minute, func() error {
+		list, err := p.PinRequests(anyStatus, "limit=1000")
+		for _, r := range list.Results {
+			if len(r.Info) > 0 {
+				return fmt.Errorf("the pinning request %q has not settled: %v", r.Pin.Name, r.Info)
+			}
+		}
+		return err
+	})
+}
+
 // state returns the replicated state as one text: pins, members, credentials, rules, pinning
 // requests, keys, files and settings.
 func (p *Peer) state(t *testing.T) string {
@@ -77,11 +94,15 @@ func (p *Peer) state(t *testing.T) string {
 		}
 		fmt.Fprintf(&all, "%s: %s\n", path, body)
 	}
-	requests, err := p.Do(http.MethodGet, p.PSA+"/pins?limit=1000&"+anyStatus)
+	requests, err := p.PinRequests(anyStatus, "limit=1000")
 	if err != nil {
 		t.Fatal(err)
 	}
-	fmt.Fprintf(&all, "pinning requests: %s\n", requests)
+	fmt.Fprintf(&all, "pinning requests: %d\n", requests.Count)
+	for _, r := range requests.Results {
+		r.Delegates = nil // not replicated: the addresses that the members have last sent
+		fmt.Fprintf(&all, "pinning request: %+v\n", r)
+	}
 	members, err := p.Do(http.MethodGet, "/peers")
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 // sharedTest is a test that needs no cluster of its own. It uses content and credentials of its own
 // and ignores all others, so that it passes alone and in any order. A test that needs an empty
 // cluster is the first of its table, and one that stops a peer or changes a setting is the last.
+// Background work of earlier tests may still run, so a test that compares the state of the whole
+// cluster first waits for it.
 type sharedTest struct {
 	name string
 	run  func(*testing.T, *Cluster)
@@ -116,6 +118,7 @@ func TestCollectionsOnASharedCluster(t *testing.T) {
 	share(t, []sharedTest{
 		{"CollectionsUnderLoad", testCollectionsUnderLoad}, // first
 		{"CollectionWhilePeersFetch", testCollectionWhilePeersFetch},
+		// The last one kills a peer.
 		{"CollectionFollowsAnUnpinThroughAnotherPeer", testCollectionFollowsAnUnpinThroughAnotherPeer},
 	})
 }
