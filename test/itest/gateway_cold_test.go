@@ -15,7 +15,7 @@ import (
 func testGatewayStreamsFromAnotherPeer(t *testing.T, c *Cluster) {
 	var firsts, wholes []time.Duration
 	for i := range testkit.Scaled(3, 5) {
-		content := testkit.Noise(uint64(i), 20<<20)
+		content := testkit.Noise(uint64(400+i), 20<<20) // no other test has read these blocks
 		cid := c.Peers[0].mustAdd(t, content, "pin=false&cid-version=1")
 		began := time.Now()
 		res, err := http.Get(c.Peers[2].Gateway + "/ipfs/" + cid)

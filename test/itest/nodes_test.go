@@ -165,6 +165,7 @@ func holdsBlock(p *Peer, cid string) error {
 func testCollectionFollowsAnUnpinThroughAnotherPeer(t *testing.T, c *Cluster) {
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	kept := c.add(first, []byte("kept"), "cid-version=1")
+	Eventually(t, time.Minute, func() error { return first.PinnedOn(kept, len(c.Peers)) })
 	for name, collect := range map[string]func(*Peer) (string, error){
 		"repo gc": func(p *Peer) (string, error) { return p.RPC("repo/gc") },
 		"POST /ipfs/gc": func(p *Peer) (string, error) {
