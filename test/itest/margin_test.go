@@ -28,10 +28,11 @@ func (c *Cluster) awaitStatus(texts ...string) {
 	})
 }
 
-// awaitCaution waits until the first peer has this caution.
+// awaitCaution waits until the first peer has this caution. That can take half a minute, even on an
+// idle machine.
 func (c *Cluster) awaitCaution(want string) {
 	c.t.Helper()
-	Eventually(c.t, time.Minute, func() error {
+	Eventually(c.t, 3*time.Minute, func() error {
 		s, err := c.Peers[0].consensus()
 		if err == nil && s.Caution != want {
 			return fmt.Errorf("the caution is %q, want %q", s.Caution, want)

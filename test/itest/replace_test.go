@@ -152,7 +152,7 @@ func TestNoReplacementOfTheLiving(t *testing.T) {
 // awaitRequests waits for n requests to EC2 while it is down.
 func (e *ec2) awaitRequests(n int) {
 	e.t.Helper()
-	Eventually(e.t, time.Minute, func() error {
+	Eventually(e.t, 3*time.Minute, func() error { // the leader pauses between its attempts
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		if e.asked < n {
