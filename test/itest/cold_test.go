@@ -121,12 +121,23 @@ func (p *Peer) keptBytes(t *testing.T) (sum int64) {
 
 // awaitCold waits for a state of a peer's cold packs, and returns it.
 func (c *coldCluster) awaitCold(p *Peer, event string,
-	ok func(api.ColdVitals) bool) (v api.ColdVitals) {
+	ok func(api.ColdVitals) bool) api.ColdVitals {
 	c.t.Helper()
-	Eventually(c.t, coldWait, func() error {
+	return p.awaitCold(c.t, event, ok)
+}
+
+// awaitCold ignores a cached overview from before the call, which would lack the latest writes.
+func (p *Peer) awaitCold(t testing.TB, event string,
+	ok func(api.ColdVitals) bool) (v api.ColdVitals) {
+	t.Helper()
+	began := time.Now()
+	Eventually(t, coldWait, func() error {
 		var o api.Overview
 		if err := p.get("/overview", &o); err != nil {
 			return err
+		}
+		if o.At.Before(began) {
+			return fmt.Errorf("%s: waiting until %s: the overview is from %s", p.Name, event, o.At)
 		}
 		own, _ := o.Peer(o.Asked)
 		if own.Cold == nil || !ok(*own.Cold) {

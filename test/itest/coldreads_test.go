@@ -83,17 +83,23 @@ func (w *bucketWatch) intercept(out http.ResponseWriter, r *http.Request) (answe
 }
 
 // awaitUploads waits until a peer has uploaded its full packs, and has deleted the older files.
-func (p *Peer) awaitUploads(t testing.TB) {
+func (p *Peer) awaitUploads(t testing.TB) api.ColdVitals {
 	t.Helper()
-	Eventually(t, 2*time.Minute, func() error {
-		var o api.Overview
-		if err := p.get("/overview", &o); err != nil {
-			return err
-		}
-		own, _ := o.Peer(o.Asked)
-		if v := own.Cold; v == nil || v.Listed.IsZero() || v.Doubt != "" || v.Failure != "" ||
-			v.Waiting > 0 || v.DiskUsed > v.DiskMax*3/4 {
-			return fmt.Errorf("the cold packs of %s: %+v", p.Name, v)
+	return p.awaitCold(t, "the full packs are uploaded", func(v api.ColdVitals) bool {
+		return !v.Listed.IsZero() && v.Doubt == "" && v.Failure == "" && v.Waiting == 0 &&
+			v.DiskUsed <= v.DiskMax*3/4
+	})
+}
+
+// awaitLastDeletion waits until a peer has stopped deleting the files of uploaded packs. Each
+// deletion reads a block from the bucket.
+func (p *Peer) awaitLastDeletion(t testing.TB) {
+	t.Helper()
+	used := p.awaitUploads(t).DiskUsed
+	Eventually(t, coldWait, func() error {
+		before := used
+		if used = p.awaitUploads(t).DiskUsed; used < before {
+			return fmt.Errorf("%s is still deleting files: %d bytes, then %d", p.Name, before, used)
 		}
 		return nil
 	})
@@ -185,8 +191,8 @@ func startColdReaders(t *testing.T) (c coldReaders, files coldFiles) {
 	files.forVisitors = append(files.forVisitors, addFolder(8, readSize/8))
 	files.tiny = addFolder(tinyFiles, 100)
 	c.addObject(t, bytes.NewReader(testkit.RandomBytes(readSize)))
-	add(10<<20, "") // pushes the others off the disk
-	c.holder.awaitUploads(t)
+	add(12<<20, "") // pushes the others off the disk, of which awaitUploads allows three quarters
+	c.holder.awaitLastDeletion(t)
 	return c, files
 }
 
