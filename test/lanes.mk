@@ -46,9 +46,10 @@ CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|CIDProfiles|ComeBackPage|Cli
 # Cluster tests with attacks, or with one fault after another.
 FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders|DamagedDisk)$$
 FAULTS := $(FAULTS)|^Test(HolderGoesInTheMiddle|LostCopyDoesNotCount|MirrorRenewalKeepsTwoCopies|MachinesThatEnd)$$
-FAULTS := $(FAULTS)|^TestLoseEveryMachine$$/^directory
-# Cluster tests with thousands of pins or appends.
-LARGE := ^Test((ReplacedDiskBeside)?UnavailablePins|CollectionDuringRestore|SmallJobsDoNotGrowWithThePins|AppendsToALongLog)$$
+FAULTS := $(FAULTS)|^TestOneLineForOneFailure$$|^TestLoseEveryMachine$$/^directory
+# Cluster tests with thousands of pins or appends. In BURSTS, nobody has the content of those pins.
+BURSTS := ^Test(ReplacedDiskBeside)?UnavailablePins$$
+LARGE := $(BURSTS)|^Test(CollectionDuringRestore|SmallJobsDoNotGrowWithThePins|AppendsToALongLog)$$
 # Cluster tests with the previous release, apart from the rolling upgrade.
 TWO_RELEASES := ^Test(NewMixedCluster|JoinFromASnapshotOfThePreviousRelease|MirrorGrowsAcrossReleases|ColdPacksSurviveARollback|OwnCIDsIgnoreImportSettings)$$
 # The test in a browser and the shape of TestWeek that make test-all has. make test-more has the other shapes, and all

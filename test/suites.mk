@@ -58,10 +58,9 @@ with_race_peers = rm -f bin/race/report.*; \
 	$(1); status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 race-units: race-program
 	$(call with_race_peers,$(TEST_RACE) $(UNITS))
-# These need peers that keep their leader during a burst of fetches, and count their copies in half a second. The
+# BURSTS need peers that keep their leader during a burst of fetches, and count their copies in half a second. The
 # detector makes that burst five times as expensive, which is too much for two cores. TestWaitingPinsAreRequestedAgain
 # has such a burst on one peer.
-BURSTS := ^Test(ReplacedDiskBeside)?UnavailablePins$$
 race-peers: race-program
 	$(call with_race_peers,$(TEST) -count 1 -run '$(EVERY_API)|Add|Pin|Copies' -skip '$(CLIENTS)|$(BURSTS)' ./test/itest && \
 		$(TEST) -count 1 -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK))
