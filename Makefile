@@ -11,7 +11,8 @@ endif
 # Static binaries, without a C compiler. A comment on the same line would add a space to the value.
 export CGO_ENABLED := 0
 # Tests and programs then share the build cache, and binaries contain no local paths.
-export GOFLAGS := -trimpath $(GOFLAGS)
+# The linker would drop the debug information, so the compiler saves the time for it.
+export GOFLAGS := -trimpath -gcflags=github.com/underlay/underlay/...=-dwarf=false $(GOFLAGS)
 export UNDERLAY_SCREENSHOTS ?= $(CURDIR)/bin/screenshots
 BUILD := go build -ldflags '-s -w'
 # make lint runs vet.
