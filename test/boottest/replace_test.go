@@ -11,18 +11,12 @@ import (
 )
 
 // TestRebootAllAtNewAddresses stops all machines and boots them at new addresses. The cluster must
-// serve within five seconds after the last service start. The best of three attempts counts,
-// because three machines that boot on few processors slow each other down.
+// serve soon after the last service start: within five seconds on a quiet machine.
 func TestRebootAllAtNewAddresses(t *testing.T) {
-	const limit = 5 * time.Second
 	c := formCluster(t)
 	c.fill(20, 1<<10)
-	best := c.rebootAll()
-	for n := 1; n < 3 && best > limit; n++ {
-		best = min(best, c.rebootAll())
-	}
-	if best > limit {
-		t.Errorf("got the cluster back after %s, want at most %s", best, limit)
+	if took, limit := c.rebootAll(), itest.TimeLimit(5*time.Second); took > limit {
+		t.Errorf("got the cluster back after %s, want at most %s", took, limit)
 	}
 	c.awaitBalanced(slots()...)
 	c.fill(1, 1<<10)
