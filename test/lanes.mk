@@ -12,17 +12,19 @@ test: lanes
 # The lanes of each goal, in stages that run in turn. The builds come first, and the stages with real peers last, so
 # that no peer competes with a compiler. The lanes of all given goals share the stages, and one line of totals.
 STAGES := BUILDS UNITS CLUSTERS MORE
-BUILDS.test := build
+BUILD_LANE = $(if $(filter lint,$(GOALS)),lane-compile,build)
+BUILDS.test = $(BUILD_LANE)
 UNITS.test := lane-quick-units
 CLUSTERS.test := lane-quick-clusters
-BUILDS.test-all := build
+BUILDS.test-all = $(BUILD_LANE)
 UNITS.test-all := lane-units lane-programs $(UNITS.test)
 CLUSTERS.test-all := lane-clusters $(CLUSTERS.test) lane-suites
+BUILDS.lint := lane-compile
 UNITS.lint := lane-linters lane-rules
-BUILDS.test-changed := build
+BUILDS.test-changed := lane-compile
 UNITS.test-changed := $(UNITS.lint) lane-changed-units
 CLUSTERS.test-changed := lane-changed-suites
-BUILDS.test-more := build race-program
+BUILDS.test-more = $(BUILD_LANE) race-program
 UNITS.test-more := lane-race-units lane-programs lane-fuzz lane-deploy lane-modules
 MORE.test-more := lane-faults lane-stock lane-browsers lane-comparisons lane-race-peers
 GOALS = $(patsubst check,lint test-all,$(MAKECMDGOALS))
@@ -78,6 +80,9 @@ MEMORY = $(shell findmnt -nbo AVAIL,OPTIONS /dev/shm 2>/dev/null | awk '$$1 > 8e
 $(addprefix lane-,quick-clusters quick-units clusters suites units race-units race-peers fuzz browsers comparisons stock changed-units changed-suites): \
 	export TMPDIR := $(or $(TMPDIR),$(MEMORY),/tmp)
 
+# The linters and the tests need the same compiled packages. Side by side, each go command would compile them again.
+lane-compile: build
+	@go list -export -test ./... >/dev/null
 # This links the cluster tests, and builds the stock clients and the previous release.
 lane-programs:
 	@$(TEST_PROGRAMS) -run '^TestProgramsStart$$' ./test/itest
