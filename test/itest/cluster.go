@@ -346,7 +346,7 @@ func (c *Cluster) end() {
 	}
 }
 
-// reportProcessorTime reports the cost of a process that has ended, with that of its children.
+// reportProcessorTime reports the processor time of an ended process, including its children.
 func (c *Cluster) reportProcessorTime(cmd *exec.Cmd) {
 	if state := cmd.ProcessState; state != nil {
 		c.t.Attr(attribute.ProcessorTime, (state.UserTime() + state.SystemTime()).String())

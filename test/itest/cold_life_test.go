@@ -28,7 +28,7 @@ func needFaultMode(t *testing.T) {
 }
 
 // TestColdLife has a row for each event in the life of a cluster with cold packs. After each, all
-// content must have two readable copies. Outside fault mode it has two outages and a loss.
+// content must have two readable copies. Outside fault mode it has an outage and a loss.
 func TestColdLife(t *testing.T) {
 	t.Parallel()
 	short := []string{"wrong key", "a store is emptied"}

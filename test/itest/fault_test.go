@@ -52,7 +52,7 @@ func TestFaults(t *testing.T) {
 			testkit.Scaled(4, 12), testkit.Scaled(1, 20)},
 		{"files and names, leader killed", together(fileChanges, publications),
 			[]fault{leaderRestarts, leaderDown}, testkit.Scaled(3, 40), 1},
-		// The state of the next two workloads grows with time, so they join no longer row.
+		// The next two workloads have short rows of their own, because their state grows with time.
 		{"settings, leader killed", settingChanges, []fault{leaderDown}, testkit.Scaled(1, 5), 1},
 		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
 			testkit.Scaled(2, 6), 1},
