@@ -22,6 +22,8 @@ const (
 	WarnPlaceholderHost = "placeholder_host"
 	// WarnUnreadableRules: none of the rules in _redirects or _headers applies.
 	WarnUnreadableRules = "unreadable_rules"
+	// WarnUnprotected: a rule asks for a password or a role, but everybody could read the files.
+	WarnUnprotected = "unprotected"
 )
 
 // Warning is a problem of a website, such as a mistake in its _redirects or _headers file.
@@ -29,7 +31,7 @@ type Warning struct {
 	File string `json:"file"`           // empty: the whole website
 	Line int    `json:"line,omitempty"` // 0: the whole file
 	Text string `json:"text"`
-	// Kind identifies the problem for programs. It is empty for a mistake in a rule file.
+	// Kind identifies the problem for programs. It is empty for most mistakes in a rule file.
 	Kind string `json:"kind,omitempty"`
 	// Breaks says that publishing would break the website. Interactive clients prompt first.
 	Breaks bool `json:"breaks,omitempty"`

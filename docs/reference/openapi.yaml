@@ -1945,8 +1945,8 @@ components:
         text: { type: string }
         kind:
           type: string
-          description: Identifies the problem for programs. Missing for a mistake in one line of a rule file.
-          enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, follows_bucket, placeholder_host, unreadable_rules]
+          description: Identifies the problem for programs. Missing for most mistakes in one line of a rule file.
+          enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, follows_bucket, placeholder_host, unreadable_rules, unprotected]
         breaks: { type: boolean, description: Publishing would break the website. }
     HostCertificate:
       type: object

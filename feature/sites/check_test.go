@@ -71,6 +71,11 @@ func TestCheckOfContent(t *testing.T) {
 		"rules in a folder": {files: siteFiles{"_headers/a": "b"}, want: "unreadable_rules!"},
 		"too many rules": {files: siteFiles{"_redirects": strings.Repeat("#", website.MaxSize+1)},
 			want: "unreadable_rules!"},
+		"a password": {files: siteFiles{"_headers": "/*\n  Basic-Auth: a:b"}, want: "unprotected!"},
+		"a role": {files: siteFiles{"_redirects": "/staff/* 200! Language=fr Role=staff"},
+			want: "unprotected!"},
+		"a role after many mistakes": {want: strings.Repeat(" ", 19) + "unprotected!",
+			files: siteFiles{"_redirects": strings.Repeat("wrong\n", 30) + "/staff/* 200! Role=staff"}},
 		"paths of a gateway": {files: siteFiles{"index.html": `<img src="/ipns/site/a.png">`},
 			want: "gateway_paths"},
 		"a placeholder host": {files: siteFiles{"css/a.css": "", "index.html": `<img ` +

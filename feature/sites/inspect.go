@@ -104,7 +104,10 @@ func (s *Sites) inspectRules(ctx context.Context, folder unixfs.Directory) []key
 		}
 		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
 			w := keys.SiteWarning{File: file, Line: m.Line, Text: fmt.Sprintf("%.200s", m.Reason)}
-			if m.Line == 0 {
+			switch {
+			case m.Exposes:
+				w.Kind = api.WarnUnprotected
+			case m.Line == 0:
 				w.Kind = api.WarnUnreadableRules
 			}
 			all = append(all, w)
@@ -142,7 +145,8 @@ func (s *Sites) readFile(ctx context.Context, folder unixfs.Directory, name stri
 func publicWarnings(stored []keys.SiteWarning) (public []api.Warning) {
 	for _, w := range stored {
 		public = append(public, api.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind,
-			Breaks: w.Kind == api.WarnEmpty || w.Kind == api.WarnUnreadableRules})
+			Breaks: w.Kind == api.WarnEmpty || w.Kind == api.WarnUnreadableRules ||
+				w.Kind == api.WarnUnprotected})
 	}
 	return public
 }

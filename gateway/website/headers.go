@@ -123,8 +123,8 @@ func parseHeader(line string) (header, error) {
 		cancels != (value == ""), strings.ContainsFunc(value, unicode.IsControl):
 		return header{}, errors.New(`write a header as "Name: value", on one line`)
 	case name == "Basic-Auth":
-		return header{}, errors.New("passwords are not supported, so everybody can read the " +
-			"website and this file; remove this line, and change the password")
+		return header{}, fmt.Errorf("passwords are not supported, so %w the website and this "+
+			"file; remove this line, and change the password", errUnprotected)
 	case isReserved(name):
 		return header{}, fmt.Errorf("a website cannot set the header %s", name)
 	case len(name)+len(value) > maxHeaderBytes:

@@ -103,13 +103,14 @@ func parseRedirect(fields []string, d Dialect) (r Redirect, err error) {
 
 // refuseConditions returns an error if a field after the path has the form NAME=VALUE.
 func refuseConditions(fields []string) error {
+	if slices.ContainsFunc(fields, isRole) {
+		return fmt.Errorf("the condition Role is not supported, so %w these files; do not publish "+
+			"private ones", errUnprotected)
+	}
 	for i, field := range fields {
 		name, _, isCondition := strings.Cut(field, "=")
 		switch {
 		case !isCondition || strings.Contains(name, "/"):
-		case strings.EqualFold(name, "Role"):
-			return errors.New("the condition Role is not supported, so everybody can read these " +
-				"files; do not publish private ones")
 		case i == 0:
 			return errQuery
 		default:
@@ -117,6 +118,11 @@ func refuseConditions(fields []string) error {
 		}
 	}
 	return nil
+}
+
+func isRole(field string) bool {
+	name, _, isCondition := strings.Cut(field, "=")
+	return isCondition && strings.EqualFold(name, "Role")
 }
 
 func parseStatus(field string, d Dialect) (status int, forced bool, err error) {

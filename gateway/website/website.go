@@ -60,7 +60,12 @@ type Mistake struct {
 	File   string
 	Line   int // from 1; 0: the whole file
 	Reason string
+	// Exposes says that the line would protect files on another host, but leaves them public here.
+	Exposes bool
 }
+
+// errUnprotected is a part of the error of each line that would protect files.
+var errUnprotected = errors.New("everybody can read")
 
 // Error implements error.
 func (m Mistake) Error() string {
@@ -88,21 +93,33 @@ type mistakes struct {
 	file  string
 	first []Mistake // by line
 	count int
+	// lastExposing is the last line that would protect files, or 0.
+	lastExposing int
 }
 
 func (m *mistakes) add(line int, err error) {
 	m.count++
+	exposes := errors.Is(err, errUnprotected)
+	if exposes {
+		m.lastExposing = line
+	}
 	at, _ := slices.BinarySearchFunc(m.first, line, func(a Mistake, n int) int { return a.Line - n })
 	if at < maxMistakes {
-		m.first = slices.Insert(m.first, at, Mistake{m.file, line, fmt.Sprintf("%.200s", err)})
+		m.first = slices.Insert(m.first, at,
+			Mistake{m.file, line, fmt.Sprintf("%.200s", err), exposes})
 		m.first = m.first[:min(len(m.first), maxMistakes)]
 	}
 }
 
 func (m *mistakes) list() []Mistake {
 	if m.count > maxMistakes {
-		m.first[maxMistakes-1].Reason = fmt.Sprintf("this line and %d later ones have no effect "+
-			"either; correct the others to see why", m.count-maxMistakes)
+		rest := &m.first[maxMistakes-1]
+		rest.Reason = fmt.Sprintf("this line and %d later ones have no effect either; correct the "+
+			"others to see why", m.count-maxMistakes)
+		if rest.Exposes = m.lastExposing >= rest.Line; rest.Exposes {
+			rest.Reason += fmt.Sprintf(". Line %d would protect files, which %v", m.lastExposing,
+				errUnprotected)
+		}
 	}
 	return m.first
 }
