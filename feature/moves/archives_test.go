@@ -12,12 +12,12 @@ import (
 )
 
 func adoptListsOfArchives(t *testing.T, r *rig) {
-	for name, c := range map[string]struct{ list, link, note, err string }{
+	for name, c := range map[string]struct{ list, link, note, problem, err string }{
 		"YAML 1.2":           {list: "%YAML 1.2\n---\nx: @a"},
 		"names as keys":      {list: `{"x":"@a"}`},
 		"second column":      {list: "cid,thumb\n@a,bafkqaalb", note: `"thumb" are ignored`},
-		"next in the body":   {list: `{"pins":["@a"],"next_url":"/?SECRET"}`, note: "incomplete"},
-		"next in the header": {list: "@a", link: `</?SECRET>; rel="next"`, note: "other page"},
+		"next in the body":   {list: `{"pins":["@a"],"next_url":"/?SECRET"}`, problem: "incomplete"},
+		"next in the header": {list: "@a", link: `</?SECRET>; rel="next"`, problem: "other page"},
 		"web page":           {list: "<!doctype html>\n<p>@a</p>", err: "is a web page"},
 		"compressed":         {list: "BZh91AY&SY\xff", err: "is compressed"},
 	} {
@@ -28,10 +28,14 @@ func adoptListsOfArchives(t *testing.T, r *rig) {
 		})
 		got := r.finish(t, api.MoveRequest{From: url + "/list?SECRET"})
 		notes, isList := strings.Join(got.Notes, "\n"), c.err == ""
-		if (got.State == api.MoveDone) != isList || r.isPinned(t, root) != isList || got.Refused > 0 ||
+		if (got.State == api.MoveDone) != isList || r.isPinned(t, root) != isList ||
 			!strings.Contains(got.Error, c.err) || !strings.Contains(notes, c.note) ||
 			c.note == "" && notes != "" || strings.Contains(notes, "SECRET") {
 			t.Errorf("%s: got %s (%s) with the notes %q", name, got.State, got.Error, notes)
+		}
+		if problems := fmt.Sprint(got.Problems); (got.Refused > 0) != (c.problem != "") ||
+			!strings.Contains(problems, c.problem) || strings.Contains(problems, "SECRET") {
+			t.Errorf("%s: got the problems %s, want %q", name, problems, c.problem)
 		}
 	}
 	for _, from := range []string{"bafkqaalb", "/ipfs/bafkqaalb/x.txt", "ipns://h.example/x.txt"} {

@@ -101,6 +101,9 @@ func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, lis
 	return car, list, err
 }
 
+// otherPages is the item in the problem of a list that announces another page.
+const otherPages = "other pages"
+
 // getFile requests the source of a move, which may be a list unless it is named like a CAR file.
 func (r *run) getFile(ctx context.Context, url string) (io.ReadCloser, error) {
 	header := http.Header{"Accept": {"*/*"}}
@@ -109,7 +112,9 @@ func (r *run) getFile(ctx context.Context, url string) (io.ReadCloser, error) {
 	}
 	body, hasNextPage, err := webget.GetList(ctx, r.web, url, header)
 	if hasNextPage {
-		r.note("%s; adopt the URL of each other page too", pinlist.LinkedPage)
+		// An error of report means that ctx has ended, which the read of the body reports too.
+		_ = r.report(ctx, otherPages, "", errors.New(pinlist.LinkedPage+"; adopt the URL of each "+
+			"other page too"))
 	}
 	return body, err
 }
@@ -155,6 +160,9 @@ func (r *run) checkList(ctx context.Context, list io.Reader) error {
 	})
 	for _, note := range notes {
 		r.note("%s", note)
+	}
+	if errors.Is(err, pinlist.ErrMorePages) {
+		err = r.report(ctx, otherPages, "", err)
 	}
 	switch {
 	case err != nil:

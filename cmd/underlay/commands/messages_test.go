@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -49,6 +51,16 @@ func TestUnpinOfOtherVersion(t *testing.T) {
 		if code != 0 || stdout != "unpinned "+v1+"\n" || noted != wantNote {
 			t.Errorf("%s: exit code %d, %q, %q", given, code, stdout, stderr)
 		}
+	}
+}
+
+// A script must not take the first page of a service's pins for all of them.
+func TestListWithAnotherPageFails(t *testing.T) {
+	var changed atomic.Bool
+	said := pinMany(t, strings.NewReader(`{"pins":["bafkqaalb"],"next_page_token":"t"}`),
+		func() { changed.Store(true) })
+	if !changed.Load() || !strings.HasSuffix(said, pinlist.ErrMorePages.Error()) {
+		t.Errorf("changed: %t, said %q", changed.Load(), said)
 	}
 }
 

@@ -57,9 +57,9 @@ func ofArchives() map[string]shape {
 		"latest version":   {page + `"latest":"@a"}`, "@a"},
 		"deleted with CID": {"cid,x,deleted\n@a,@b,true", "note: deleted|note: list: x"},
 
-		"next URL":      {page + `"next_page_url":"/?page=2"}`, "@a|note: value in next_page_url"},
-		"has next page": {page + `"info":{"hasNextPage":true}}`, "@a|note: value in info.hasNextPage"},
-		"first of two":  {page + `"totalPages":2}`, "@a|note: has 1 of 2 pages"},
+		"next URL":      {page + `"next_page_url":"/?page=2"}`, "@a|error: value in next_page_url"},
+		"has next page": {page + `"info":{"hasNextPage":true}}`, "@a|error: value in info.hasNextPage"},
+		"first of two":  {page + `"totalPages":2}`, "@a|error: has 1 of 2 pages"},
 		"both pages":    {page + `"totalPages":2}` + page + `"totalPages":2}`, "@a|@a"},
 		"last page":     {page + `"has_more":false,"cursor":"@b"}`, "@a"},
 		"next page 0":   {page + `"next_page":0}`, "@a"},

@@ -73,11 +73,7 @@ func (n *notes) add(text string) {
 }
 
 func (n *notes) texts() (all []string) {
-	omitted := n.omissions()
-	if omitted.Pages != "" {
-		all = append(all, omitted.Pages+"; append the following pages until one is empty")
-	}
-	if omitted.CIDs != "" {
+	if omitted := n.omissions(); omitted.CIDs != "" {
 		all = append(all, omitted.CIDs+"; to include them, put them into a list of their own")
 	}
 	for _, t := range n.itemCounts {

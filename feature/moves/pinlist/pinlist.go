@@ -81,16 +81,21 @@ func (e Entry) Root() (cid.Cid, error) {
 // their own. An invalid entry does not end the list, but a fault of the whole list may come after
 // valid entries. Items that are not pins, such as deleted files, are skipped.
 func Read(r io.Reader, defaults clusterapi.PinOptions, f func(Entry) error) error {
-	_, err := ReadWithNotes(r, defaults, f)
-	return err
+	return newList(defaults, f).read(r)
 }
 
-// ReadWithNotes is Read. Its notes tell the user about skipped items, dropped fields and pages that
-// may be missing.
+// ErrMorePages ends the error for a list that announces another page. Its entries are valid.
+var ErrMorePages = errors.New("append the following pages until one is empty")
+
+// ReadWithNotes is Read. Its notes tell the user about skipped items and dropped fields. After the
+// last entry it returns [ErrMorePages] if the list announces another page.
 func ReadWithNotes(r io.Reader, defaults clusterapi.PinOptions,
 	f func(Entry) error) (notes []string, err error) {
 	l := newList(defaults, f)
 	err = l.read(r)
+	if pages := l.notes.omissions().Pages; err == nil && pages != "" {
+		err = fmt.Errorf("%s; %w", pages, ErrMorePages)
+	}
 	return l.notes.texts(), err
 }
 

@@ -111,7 +111,7 @@ func ofServices() map[string]shape {
 			"@c,z,5/1/23 0:00", "@a x|@b y|note: skipped 1 item that the owner had deleted"},
 		"Pinata v3": {`{"data":{"files":[{"id":"1","name":"x","cid":"@a","group_id":null,` +
 			`"keyvalues":{"k":"v"},"created_at":"2024-08-27T14:57:51.48Z"}],"next_page_token":"t"}}`,
-			"@a x from=2024 k=v|note: value in data.next_page_token|note: list: id"},
+			"@a x from=2024 k=v|error: value in data.next_page_token"},
 		"Pinata v3, all pages": {`{"data":{"files":[{"cid":"@a"}],"next_page_token":"t"}}` +
 			`{"data":{"files":[],"next_page_token":null}}`, "@a"},
 		"Pinata v3, pending": {`[{"name":null,"cid":"pending"}]`, "fault: not computed the CID yet"},
