@@ -147,7 +147,8 @@ func denyPublishedPage(t *testing.T, c *Cluster, cl *commandLine) {
 		code, status  int // the status of the page afterwards
 	}{
 		{"names set --host=old.test shop", "", 0, 200},
-		{"names set --host=shop.test shop", "--host=old.test,shop.test shop", 0, 200},
+		{"names set --host=shop.test shop", "--host=old.test,shop.test, or add --force", 1, 200},
+		{"names set --force --host=shop.test shop", "", 0, 200},
 		{"names set --host=old.test,SHOP.test shop", "", 0, 200},
 		{"deny add https://shop.test/typo.html", "no file or folder", 0, 200},
 		{"deny add https://shop.test/b/index.html", "no file or folder", 0, 200},

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 func namesCommand(g *cli.Globals) *cobra.Command {
@@ -201,15 +202,15 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 	var r api.NameRequest
 	var hosts, keepFor string
 	var keep int
-	var spa bool
+	var spa, force bool
 	cmd := &cobra.Command{
 		Use:     "set NAME",
 		Short:   "Set the title, custom domains, kept versions and other settings of a name",
 		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&hosts, "host", "", "all `names` of hosts that lead here, separated by commas; "+
-		"replaces the current list, and empty removes it")
+	flags.StringVar(&hosts, "host", "", "all `names` of hosts that lead here, separated by commas")
+	flags.BoolVar(&force, "force", false, "remove the hosts that --host leaves out")
 	flags.StringVar(&r.Title, "title", "", "display `text` of the name")
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
 	flags.StringVar(&keepFor, "keep-for", "",
@@ -242,31 +243,33 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 		if r == (api.NameRequest{}) {
 			return cli.Usagef("nothing to set: use --title, --host, --keep, --keep-for or --spa")
 		}
-		if r.Hosts != nil {
-			return replaceHosts(ctx, s, args[0], r, done)
+		if r.Hosts != nil && !force {
+			if err := refuseLostHosts(ctx, s, args[0], *r.Hosts); err != nil {
+				return err
+			}
 		}
 		return changeName(ctx, s, args[0], r, done)
 	})
 }
 
-// replaceHosts is like changeName, for a new list of hosts. It warns about the hosts that it
-// removes.
-func replaceHosts(ctx context.Context, s *cli.Session, name string, change api.NameRequest,
-	done func(api.Name) string) error {
-	before, unknown := s.API.Name(ctx, name)
-	return changeName(ctx, s, name, change, func(n api.Name) string {
-		removed := slices.DeleteFunc(before.Hosts,
-			func(host string) bool { return slices.Contains(n.Hosts, host) })
-		switch {
-		case unknown != nil:
-			s.Warn("warning: --host has replaced the earlier hosts, which are unknown: %s", unknown)
-		case len(removed) > 0:
-			s.Warn("warning: removed %s, because --host replaces the list. To keep all hosts, run\n"+
-				"  underlay names set --host=%s %s", strings.Join(removed, ", "),
-				strings.Join(slices.Concat(removed, n.Hosts), ","), n.Label)
-		}
-		return done(n)
+// refuseLostHosts returns an error if a new list lacks a host of a name. Its visitors would lose
+// the website, and any other account could claim it.
+func refuseLostHosts(ctx context.Context, s *cli.Session, name string, hosts []string) error {
+	n, err := s.API.Name(ctx, name)
+	if err != nil {
+		return cli.PrefixError(name, err)
+	}
+	lost := slices.DeleteFunc(n.Hosts, func(old string) bool {
+		return slices.ContainsFunc(hosts, func(given string) bool {
+			host, _ := parse.Host(given) // the peer refuses an invalid one
+			return host == old
+		})
 	})
+	if len(lost) == 0 {
+		return nil
+	}
+	return fmt.Errorf("this would remove %s from %s; keep all hosts with --host=%s, or add --force",
+		strings.Join(lost, ", "), n.Label, strings.Join(slices.Concat(lost, hosts), ","))
 }
 
 func namesDownCommand(g *cli.Globals) *cobra.Command {

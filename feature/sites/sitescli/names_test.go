@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/underlay/underlay/cli"
@@ -41,6 +42,26 @@ func TestCheckOfNameThatIsDown(t *testing.T) {
 		if code != 0 || stdout != "works\n" || !strings.Contains(stderr, want) ||
 			want == "" && stderr != "" {
 			t.Errorf("%s: exit code %d, %q, %q, want %q", name, code, stdout, stderr, want)
+		}
+	}
+}
+
+// Only --force takes a domain from a name.
+func TestSetKeepsHosts(t *testing.T) {
+	for flags, changes := range map[string]bool{
+		"--host=b.test": false, "--host=": false, "--host=b.test --force": true,
+		"--host=https://A.test/,b.test": true, "--keep=3": true,
+	} {
+		var changed atomic.Bool
+		_, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				changed.Store(true)
+			}
+			fmt.Fprint(w, `{"label":"shop","hosts":["a.test"]}`)
+		}, strings.Fields("names set shop "+flags)...)
+		if changed.Load() != changes || (code == 0) != changes ||
+			strings.Contains(stderr, "--force") == changes {
+			t.Errorf("%s: changed: %t, exit code %d, %q", flags, changed.Load(), code, stderr)
 		}
 	}
 }
