@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/consensus/capability"
 )
 
 func upgradeCommand(g *cli.Globals) *cobra.Command {
@@ -33,6 +34,10 @@ func upgradeFinishCommand(g *cli.Globals) *cobra.Command {
 		u, err := s.API.FinishUpgrade(ctx)
 		if err != nil {
 			return err
+		}
+		if u.To == capability.PreviousRelease {
+			return fmt.Errorf("the upgrade to %s is not finished, because this peer still runs %s; "+
+				"upgrade it first", capability.CurrentRelease, u.To)
 		}
 		return s.Result(u, u.To, fmt.Sprintf("The upgrade to %s is finished. The cluster refuses "+
 			"members of %s.", u.To, u.From))
