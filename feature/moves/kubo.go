@@ -70,6 +70,14 @@ func (r *run) serveRepo() error {
 		return errors.New("the repository has a swarm.key, and this cluster would give its " +
 			"content to the public network; set public_network to false, or move the key away")
 	}
+	lists, err := r.repo.Denylists()
+	if err != nil {
+		return fmt.Errorf("look for the repository's denylists: %w", err)
+	}
+	if lists != "" {
+		return fmt.Errorf("the gateway would serve content that the lists in %s deny; copy them to "+
+			"gateway.denylist_dir on each peer, and move that folder away", lists)
+	}
 	// Opening the repository's state fails while kubo is running. Find that out before any change.
 	if !r.request.BlocksOnly && !r.request.Release {
 		state, err := r.repo.State()

@@ -60,6 +60,11 @@ func adoptRepository(t *testing.T, r *rig) {
 	contains(t, released.Notes, "keep it if you need")
 
 	dir, leaf := kuboRepo(t, "adopted")
+	testkit.WriteTree(t, dir, map[string]string{"denylists/a/b.deny": "/ipfs/" + leaf + "\n"})
+	for _, q := range []api.MoveRequest{{From: dir}, {From: dir, BlocksOnly: true}} {
+		contains(t, r.finish(t, q).Error, "gateway.denylist_dir")
+	}
+	testkit.Must(t, os.Remove(dir+"/denylists/a/b.deny"))
 	want := counts{pins: 1, keys: 1, files: 1, settings: 1}
 	r.expect(t, api.MoveRequest{From: dir, DryRun: true}, want)
 	if r.hasBlock(t, leaf) {

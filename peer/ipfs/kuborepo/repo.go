@@ -9,7 +9,9 @@ package kuborepo
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -120,6 +122,21 @@ func (r *Repo) read(name string, into any) error {
 func (r *Repo) Private() bool {
 	_, err := os.Stat(r.path("swarm.key"))
 	return err == nil
+}
+
+// Denylists returns the repository's folder of denylists, or "" if that has no list.
+func (r *Repo) Denylists() (found string, _ error) {
+	dir := r.path("denylists")
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".deny" { // kubo reads the folders below it too
+			found = dir
+		}
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return found, err
 }
 
 // running reports whether another process holds kubo's lock.
