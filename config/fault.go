@@ -128,21 +128,30 @@ func didYouMean(prefix, suggestion string) string {
 // serviceVarPattern matches the variables that Kubernetes sets for a service named underlay.
 var serviceVarPattern = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_[0-9]+_.*)?)$`)
 
-// UnknownVariables returns a warning for each variable of environ that looks like a setting but is
-// not one. environ has the form of [os.Environ]. others are the program's other valid variables.
-func UnknownVariables(environ []string, others ...string) (warnings []string) {
-	known := append(slices.Clone(others), EnvFile)
+// CheckVariables judges the variables of environ that look like settings but are none. It refuses
+// misspellings, because the peer would run with the default instead, such as in the public network.
+// The rest get a warning, because they may belong to Docker's links or to an application. environ
+// has the form of [os.Environ]. others are the program's other valid variables.
+func CheckVariables(environ []string, others ...string) (warnings []string, err error) {
+	const prefix, lettersPerSlip = "UNDERLAY_", 6
+	var settings []string
 	for _, s := range Settings() {
-		known = append(known, s.Env)
+		settings = append(settings, strings.TrimPrefix(s.Env, prefix))
 	}
-	for _, v := range environ {
+	for _, v := range slices.Sorted(slices.Values(environ)) {
 		name, _, _ := strings.Cut(v, "=")
-		if strings.HasPrefix(name, "UNDERLAY_") && !slices.Contains(known, name) &&
-			!serviceVarPattern.MatchString(name) {
-			warnings = append(warnings, fmt.Sprintf("environment variable %s is not a setting and has no "+
-				"effect%s", safeKey(name), didYouMean("", human.Closest(name, known))))
+		word, ours := strings.CutPrefix(name, prefix)
+		if !ours || name == EnvFile || slices.Contains(settings, word) ||
+			slices.Contains(others, name) || serviceVarPattern.MatchString(name) {
+			continue
+		}
+		problem := "environment variable " + safeKey(name) + " is not a setting"
+		meant := human.Closest(word, settings)
+		if meant != "" && human.Distance(word, meant) <= len(word)/lettersPerSlip {
+			err = errors.Join(err, fmt.Errorf("%s; rename it to %s, or unset it", problem, prefix+meant))
+		} else {
+			warnings = append(warnings, problem+" and has no effect"+didYouMean(prefix, meant))
 		}
 	}
-	slices.Sort(warnings)
-	return warnings
+	return warnings, err
 }

@@ -93,6 +93,7 @@ func run(ctx context.Context, args []string, env environment) int {
 	root.AddCommand(versionCommand(env))
 	cli.Complete(root, cli.Environment{Lookup: env.lookup, Stdin: env.stdin, Stdout: env.stdout,
 		Stderr: env.stderr, Program: env.program}, commands.All()...)
+	env.checkVariablesFirst(root)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
 		fmt.Fprintln(root.ErrOrStderr(), cli.ExpandCommands(env.program, "underlay: "+err.Error()))
@@ -180,14 +181,6 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 	return func() (config.Config, error) {
 		conf, err := config.Load(config.LoadOptions{File: *file, Getenv: env.lookup, Flags: cmd.Flags()})
 		return conf, errors.Join(err, checkMirrorSettings(conf))
-	}
-}
-
-// warnOfVariables warns about environment variables that are probably misspelled settings.
-func (e environment) warnOfVariables() {
-	others := append(cli.EnvNames(), envColdRound, envColdPackSize)
-	for _, warning := range config.UnknownVariables(e.environ, others...) {
-		e.warn(warning)
 	}
 }
 

@@ -12,7 +12,7 @@ func Closest(name string, candidates []string) string {
 	best := ""
 	bestDistance := len(name)/3 + 1
 	for _, c := range candidates {
-		d := distance(normalize(name), normalize(c))
+		d := Distance(name, c)
 		if d < bestDistance || (best == "" && d == bestDistance) {
 			best = c
 			bestDistance = d
@@ -32,7 +32,7 @@ func Misspelled(name string, candidates []string) string {
 	for _, c := range candidates {
 		other := normalize(c)
 		oneLetter := len(c) > 5 && max(len(name)-len(other), len(other)-len(name)) <= 1
-		if other == name || oneLetter && distance(name, other) == 1 {
+		if other == name || oneLetter && Distance(name, other) == 1 {
 			found = c
 		}
 	}
@@ -49,8 +49,10 @@ func normalize(name string) string {
 	}, strings.ToLower(name))
 }
 
-// distance returns the number of bytes to insert, delete or change to get from a to b.
-func distance(a, b string) int {
+// Distance returns the number of bytes to insert, delete or change to get from a to b. It ignores
+// separators and case.
+func Distance(a, b string) int {
+	a, b = normalize(a), normalize(b)
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

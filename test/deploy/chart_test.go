@@ -85,8 +85,8 @@ func podSettings(t *testing.T, args ...string) config.Config {
 	for _, v := range pod.Spec.Containers[0].Env {
 		env[v.Name] = fromKubernetes[v.Name] + regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(
 			v.Value, func(reference string) string { return env[strings.Trim(reference, "$()")] })
-		if unknown := config.UnknownVariables([]string{v.Name + "=x"}); len(unknown) > 0 {
-			t.Error(unknown)
+		if unknown, err := config.CheckVariables([]string{v.Name}); len(unknown) > 0 || err != nil {
+			t.Error(unknown, err)
 		}
 	}
 	dir := testkit.TempTree(t, pod.Metadata.Annotations)
