@@ -46,7 +46,7 @@ type MoveRequest struct {
 
 	BlocksOnly bool `json:"blocks_only,omitempty"` // serves a repository's blocks, and nothing else
 	Release    bool `json:"release,omitempty"`     // copies them, so it can be deleted
-	Lost       bool `json:"lost,omitempty"`        // lets a release forget a missing repository
+	Lost       bool `json:"lost,omitempty"`        // lets a release give up missing items
 
 	// These select what is exported.
 	Name    string `json:"name,omitempty"`    // pins whose name has this prefix

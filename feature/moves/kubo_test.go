@@ -52,12 +52,17 @@ func kuboRepo(t *testing.T, name string) (dir, leaf string) {
 }
 
 func adoptRepository(t *testing.T, r *rig) {
-	partial, _ := kuboRepo(t, "left behind")
+	partial, served := kuboRepo(t, "left behind")
 	contains(t, r.finish(t, api.MoveRequest{From: partial, Release: true}).Error, "adopt it first")
 	r.expect(t, api.MoveRequest{From: partial, BlocksOnly: true}, counts{})
-	released := r.expect(t, api.MoveRequest{From: partial, Release: true}, counts{refused: 2})
-	contains(t, released.Problems, "not in the cluster", "/left behind")
-	contains(t, released.Notes, "keep it if you need")
+	refused := r.finish(t, api.MoveRequest{From: partial, Release: true})
+	contains(t, refused.Error, "nothing was released", "--lost")
+	contains(t, refused.Problems, "not in the cluster", "/left behind")
+	if !r.hasBlock(t, served) || refused.Bytes > 0 {
+		t.Errorf("a refused release has changed the store: %+v", refused)
+	}
+	released := r.expect(t, api.MoveRequest{From: partial, Release: true, Lost: true}, counts{})
+	contains(t, released.Notes, "lacks 2 items", "keep it if you need")
 
 	dir, leaf := kuboRepo(t, "adopted")
 	testkit.WriteTree(t, dir, map[string]string{"denylists/a/b.deny": "/ipfs/" + leaf + "\n"})

@@ -12,14 +12,14 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // release copies the blocks of an adopted kubo repository into this peer's store. It reports
-// everything that would be lost if the repository were deleted.
+// everything that would be lost if the repository were deleted. It releases nothing while the
+// cluster lacks pins, keys or files of the repository, unless the request gives them up.
 func (r *run) release(ctx context.Context, adopted bool) error {
 	dir := r.request.From
 	present := kuborepo.Is(dir)
@@ -42,10 +42,10 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 			return fmt.Errorf("compare %s with the cluster: %w", dir, err)
 		}
 	}
-	if err := r.copyBlocks(ctx); err != nil {
+	if err := r.checkAbsent(ctx, absent); err != nil {
 		return err
 	}
-	if err := r.reportAbsent(ctx, absent); err != nil {
+	if err := r.copyBlocks(ctx); err != nil {
 		return err
 	}
 	if err := r.reportUnheld(ctx); err != nil {
@@ -87,20 +87,15 @@ func (r *run) copyBlocks(ctx context.Context) error {
 	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[clusterapi.NewCid(c)] = true })
 }
 
-// reportAbsent reports a problem for each item of the repository that the cluster is missing. If an
-// earlier move has adopted the whole repository, it adds only notes, because the user must have
-// changed those items since.
-func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
+// checkAbsent fails if the cluster is missing items of the repository, and reports a problem for
+// each. If the request gives them up, it adds only notes.
+func (r *run) checkAbsent(ctx context.Context, absent []problem) error {
 	if len(absent) == 0 {
 		return nil
 	}
-	earlier, err := r.all(ctx)
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(earlier, r.isFullAdoption) {
-		r.note("the cluster lacks %s of the repository, changed here or there since the adoption:",
-			human.Plural(len(absent), "item"))
+	lacks := fmt.Sprintf("the cluster lacks %s of the repository", human.Plural(len(absent), "item"))
+	if r.request.Lost {
+		r.note("%s:", lacks)
 		for _, p := range absent[:min(len(absent), maxListed-2)] {
 			r.note("  %s %s", p.What, p.Name)
 		}
@@ -111,16 +106,8 @@ func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
 			return err
 		}
 	}
-	return nil
-}
-
-// isFullAdoption reports whether a move has adopted everything in the repository of this run.
-func (r *run) isFullAdoption(old records.Record[move]) bool {
-	m := old.Value
-	sameRepo := m.Identity == r.repo.Identity.PeerID && m.Place == r.record.Place
-	// An adoption without --blocks-only counts at least one key, the node's own key "self".
-	withState := m.Keys > 0
-	return sameRepo && withState && m.State == api.MoveDone && m.Refused == 0
+	return fmt.Errorf("nothing was released, because %s; adopt it again, or give up what is missing "+
+		"with --release --lost", lacks)
 }
 
 // reportUnheld reports a problem for each pin that no member holds completely. It checks only the

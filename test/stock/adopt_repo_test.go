@@ -225,25 +225,29 @@ func releaseListsLosses(t *testing.T, op operator) {
 	old.ipfs("", "key", "gen", "left")
 	old.ipfs("theirs", "files", "write", "--create", "/both")
 	testkit.Must(t, op.on.WriteFile("/both", []byte("ours")))
-	release := func(want string, deletable bool) {
+	refused := func(lacks string) {
 		t.Helper()
-		m := op.move(want, "adopt", "--release", old.dir)
+		op.fails("nothing was released, because the cluster lacks "+lacks, "adopt", "--release", old.dir)
+	}
+	release := func(deletable bool, flags ...string) {
+		t.Helper()
+		m := op.move("only blocks", append([]string{"adopt", "--release", old.dir}, flags...)...)
 		if strings.Contains(fmt.Sprint(m.Notes), "may delete") != deletable {
-			t.Errorf("got the notes %q after %q", m.Notes, want)
+			t.Errorf("got the notes %q with the flags %q", m.Notes, flags)
 		}
 	}
 	op.move("only blocks", "adopt", "--blocks-only", old.dir)
-	release("3 refused", false)
+	refused("3 items")
 	m := op.move("2 pins, 2 keys, 1 of them there already, 1 refused", "adopt", old.dir)
-	release("1 refused", false)
+	refused("1 item")
 	op.must("pin", "add", "--wait", m.Problems[0].What)
-	op.move("only blocks", "adopt", "--blocks-only", old.dir)
-	release("only blocks", true)
+	release(true)
 
 	old.ipfs("", "files", "rm", "/both")
 	op.move("2 pins, 2 keys, 4 of them there already", "adopt", old.dir)
 	op.must("pin", "rm", root)
-	release("only blocks", false)
+	refused("1 item")
+	release(false, "--lost")
 }
 
 // releaseDamaged releases a repository with a damaged leaf, which an adoption does not read.

@@ -42,7 +42,8 @@ func adoptCommand(g *cli.Globals) *cobra.Command {
 	f.BoolVar(&r.BlocksOnly, "blocks-only", false, "only serve the blocks of a repository")
 	f.BoolVar(&r.Release, "release", false, "copy the blocks of an adopted repository, so that you "+
 		"can delete it")
-	f.BoolVar(&r.Lost, "lost", false, "with --release: forget a repository that is gone for good")
+	f.BoolVar(&r.Lost, "lost", false, "with --release: give up what the cluster lacks, or a "+
+		"repository that is gone for good")
 	return withMove(g, cmd, &r, func(s *cli.Session, args []string) error {
 		r.Token = cli.Getenv(s.Lookup, "UNDERLAY_SOURCE_TOKEN")
 		return setSource(&r, s.Stdin, args)
