@@ -32,6 +32,10 @@ func (r request) version(n keys.Site) (keys.SiteVersion, error) {
 	if slices.ContainsFunc(n.Versions, r.takesLabelOf) {
 		return keys.SiteVersion{}, errTaken(r.Label)
 	}
+	if r.Preview && n.Current().Target() != "" && r.changesSettings(n) {
+		return keys.SiteVersion{}, invalid("preview: it cannot change the settings of %s, which apply "+
+			"to the current version too; change them in a request of their own", n.Label)
+	}
 	if r.Return == "" {
 		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview,
 			Project: r.Project}, nil
@@ -41,6 +45,15 @@ func (r request) version(n keys.Site) (keys.SiteVersion, error) {
 		return keys.SiteVersion{}, err
 	}
 	return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File, Project: old.Project}, nil
+}
+
+// changesSettings reports whether the request does more to a name than add a version. It may repeat
+// the name's title and SPA, as a build script does.
+func (r request) changesSettings(n keys.Site) bool {
+	if r.Title == cmp.Or(n.Title, n.Label) {
+		r.Title = ""
+	}
+	return r.NeedsOwner() || r.SPA != nil && *r.SPA != n.SPA
 }
 
 // takesLabelOf reports whether the request gives the name the label of a preview.

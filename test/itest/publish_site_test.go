@@ -46,7 +46,18 @@ func testPublishAsksFirst(t *testing.T, c *Cluster) {
 		c.must(nil, c.allShow(step.live, "/ipns/dist/"))
 	}
 
-	// A script is warned but not asked, and gets an address that any client can resolve.
+	// A script needs --yes for the result of a failed build, and cannot change the name by a preview.
+	testkit.WriteTree(t, u.dir, map[string]string{"half/app.js": "app", "nothing.pdf": ""})
+	emptyFolder := strings.TrimSpace(u.must("add", "-q", "empty"))
+	for _, source := range []string{"empty", "half", "nothing.pdf", emptyFolder} {
+		u.expect(1, "--yes", "publish", "--name=dist", source)
+	}
+	u.expect(2, "--spa applies to all", "publish", "--preview", "--spa", "blog/dist")
+	u.expect(2, "--title applies to all", "publish", "--preview", "--title=Blog", "blog/dist")
+	c.must(nil, c.allShow("shop", "/ipns/dist/"))
+	u.must("publish", "--yes", "--name=cleared", "empty")
+
+	// Otherwise a script is only warned, and gets an address that any client can resolve.
 	out := u.run("", "publish", "-q", "blog/dist")
 	got, err := c.Peers[0].Do(http.MethodGet, strings.TrimSpace(out.stdout)+"index.html")
 	if string(got) != "blog" || !strings.HasPrefix(out.stdout, "http://127.0.0.1:") ||

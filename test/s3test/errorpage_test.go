@@ -31,5 +31,6 @@ func TestErrorDocumentAndVersionsOverABucket(t *testing.T) {
 		return nil
 	})
 	contains(t, c.underlay(t, "names", "rollback", "web"), "follows the bucket web")
-	contains(t, c.underlay(t, "publish", "--name=web", t.TempDir()), "follows the bucket web")
+	contains(t, c.underlay(t, "publish", "--yes", "--name=web", t.TempDir()),
+		"follows the bucket web")
 }

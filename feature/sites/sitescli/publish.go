@@ -3,7 +3,6 @@ package sitescli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -61,7 +60,8 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 		"as a single-page app needs; lasts until --spa=false")
 	flags.StringVar(&o.profile, api.ParamCIDProfile, "", "give this version the CIDs of this "+
 		"`profile`: "+api.CIDProfile2025+" or "+api.CIDProfile2015)
-	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
+	flags.BoolVarP(&o.yes, "yes", "y", false, "publish even an empty version, or one that may "+
+		"break the website")
 	cli.SetMainFlags(cmd, "", "name", "spa", "preview")
 	return g.WriteCommand(cmd, o.run)
 }
@@ -125,6 +125,9 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	if o.flags.Changed("spa") && o.spa != existing.SPA {
 		change.SPA = &o.spa
 	}
+	if err := checkPreview(existing, change); err != nil {
+		return err
+	}
 	change.Uploaded = change.Cid == ""
 	if change.Uploaded {
 		change.Cid, err = o.upload(ctx, s, source, name, len(existing.Versions) > 0)
@@ -151,6 +154,10 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 func (o *publishOptions) checkAndPublish(ctx context.Context, s *cli.Session, name string,
 	change api.NameRequest) (api.Name, error) {
 	warnings, unchecked := s.API.CheckName(ctx, name, change)
+	if isEmptyFile(change.Cid) {
+		warnings = append(warnings, api.Warning{Kind: api.WarnEmpty, Breaks: !o.preview,
+			Text: "the file is empty, so visitors see nothing"})
+	}
 	showWarnings(s, warnings)
 	if err := o.confirm(ctx, s, warnings); err != nil {
 		return api.Name{}, err
@@ -177,15 +184,4 @@ func showWarnings(s *cli.Session, warnings []api.Warning) {
 			s.Warn("warning: %s", cli.Printable(w.String()))
 		}
 	}
-}
-
-// confirm asks the user on a terminal before publishing a version that would break the website.
-func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
-	warnings []api.Warning) error {
-	in, ok := s.Terminal()
-	if !ok || o.yes || !slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Breaks }) {
-		return nil
-	}
-	fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")
-	return cli.ReadYes(ctx, in)
 }

@@ -69,6 +69,9 @@ func (o *publishOptions) upload(ctx context.Context, s *cli.Session, path, name 
 		return "", cli.Usagef("publish %s: %w", path, err)
 	}
 	site.report(s)
+	if err := o.refuseEmpty(s, site); err != nil {
+		return "", err
+	}
 	if exists {
 		if root, err := o.sendChanges(ctx, s, site, name); !errors.Is(err, errNoBase) {
 			return root, err
