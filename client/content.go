@@ -42,6 +42,12 @@ func (c *Client) ResolveOffline(ctx context.Context, path string) (string, error
 	return c.resolve(ctx, rpc("resolve", path).flag("offline", true))
 }
 
+// FindBlock returns nil if one of the cluster's peers has a block.
+func (c *Client) FindBlock(ctx context.Context, cid string) error {
+	_, err := call[struct{}](ctx, c, rpc("block/stat", cid).flag("offline", true))
+	return err
+}
+
 func (c *Client) resolve(ctx context.Context, r *request) (string, error) {
 	response, err := call[struct {
 		Path string `json:"Path"`

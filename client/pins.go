@@ -30,10 +30,23 @@ func (c *Client) Pin(ctx context.Context, name string, options url.Values) (clus
 	return call[clusterapi.Pin](ctx, c, pinRoute("POST", name).params(options))
 }
 
-// Unpin removes the caller's claim on a CID or an IPFS path. If there is none, it removes the other
-// claims that the caller may change, so it is not safe to repeat; see [Client.UnpinOwn].
+// Amend is like Pin for a CID, but the caller's existing claim keeps the options that are left out.
+// The mode is not kept. The option reset lists the options to clear, with commas.
+func (c *Client) Amend(ctx context.Context, cid string,
+	options url.Values) (clusterapi.Pin, error) {
+	return call[clusterapi.Pin](ctx, c, route("POST /pins/{}/claims/own", cid).params(options))
+}
+
+// Unpin removes the caller's claim on a CID or an IPFS path. If there is none, it removes the
+// claims of the caller's pinning requests; see also [Client.UnpinOwn].
 func (c *Client) Unpin(ctx context.Context, name string) (clusterapi.Pin, error) {
 	return call[clusterapi.Pin](ctx, c, pinRoute("DELETE", name))
+}
+
+// UnpinAllOwners removes the claims of all accounts and pinning requests on a CID or an IPFS path.
+// Only administrators may call it. The claims of names, objects and mirrors stay.
+func (c *Client) UnpinAllOwners(ctx context.Context, name string) (clusterapi.Pin, error) {
+	return call[clusterapi.Pin](ctx, c, pinRoute("DELETE", name).flag("all-owners", true))
 }
 
 // UnpinOwn removes the caller's claim on a CID, and never another one. It is safe to repeat, and
@@ -45,6 +58,11 @@ func (c *Client) UnpinOwn(ctx context.Context, cid string) (clusterapi.Pin, erro
 // Allocation returns one pin of the pinset.
 func (c *Client) Allocation(ctx context.Context, cid string) (clusterapi.Pin, error) {
 	return call[clusterapi.Pin](ctx, c, route("GET /allocations/{}", cid))
+}
+
+// Claims returns the claims on a CID. Administrators see all, and others their own.
+func (c *Client) Claims(ctx context.Context, cid string) ([]api.Claim, error) {
+	return call[[]api.Claim](ctx, c, route("GET /pins/{}/claims", cid))
 }
 
 // Selection selects pins by name and metadata. The zero value selects all.
@@ -69,9 +87,19 @@ func (c *Client) Allocations(ctx context.Context, s Selection, f func(clusterapi
 // Bulk sends pin changes, one JSON object per line. It calls f for each result while it is still
 // sending.
 func (c *Client) Bulk(ctx context.Context, changes io.Reader, f func(BulkResult) error) error {
+	return stream(ctx, c, bulkRoute(changes), f)
+}
+
+// BulkAllOwners is like Bulk, but its unpins have the effect of [Client.UnpinAllOwners].
+func (c *Client) BulkAllOwners(ctx context.Context, changes io.Reader,
+	f func(BulkResult) error) error {
+	return stream(ctx, c, bulkRoute(changes).flag("all-owners", true), f)
+}
+
+func bulkRoute(changes io.Reader) *request {
 	r := route("POST /pins").withBody(changes)
 	r.header.Set("Content-Type", "application/x-ndjson")
-	return stream(ctx, c, r, f)
+	return r
 }
 
 // Status is the status of a pin on one peer, as IPFS Cluster names it. The constants below are only

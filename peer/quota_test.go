@@ -46,7 +46,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		"one who adds by REST": {add, true},
 		"many at once": {func(c clusterapi.Cid) error {
 			return r.API().ChangePins(authz.AsOperator(t.Context()),
-				[]pinset.Op{pinset.PinOp(clusterapi.PinCid(c))})[0]
+				[]pins.Change{{Op: pinset.PinOp(clusterapi.PinCid(c))}})[0]
 		}, true},
 		"an import": {func(c clusterapi.Cid) error {
 			return r.restorePin(clusterapi.PinCid(c))

@@ -43,9 +43,10 @@ func TestRemovalsAreUndone(t *testing.T) {
 	}
 	id, err := a.BeginRemoval(ctx, pins.Removal{Title: "project p", Pins: 7})
 	testkit.Must(t, err)
-	for _, c := range append(cids, cids[0]) { // the second removal ends her claim
+	for _, c := range cids {
 		testkit.Must(t, a.Remove(ctx, id, c, 0))
 	}
+	testkit.Must(t, a.Remove(authz.WithAllOwners(ctx), id, cids[0], 0)) // ends her claim
 	if _, err := a.PinGet(ctx, cids[0]); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("after the removal: %v", err)
 	}

@@ -23,7 +23,7 @@ func auditExceptions() []auditException {
 	return []auditException{
 		{reason: "they change pins, and the events of pins are in the log", names: `
 			POST /pins, POST /pins/{hash}, DELETE /pins/{hash}, DELETE /pins/{hash}/claims/own,
-			POST /pins/{keyType:ipfs|ipns|ipld}/{path:.*},
+			POST /pins/{hash}/claims/own, POST /pins/{keyType:ipfs|ipns|ipld}/{path:.*},
 			DELETE /pins/{keyType:ipfs|ipns|ipld}/{path:.*},
 			POST /buckets/{name}/snapshot, POST /ui/pins, POST /ui/pins/selected, POST /ui/pins/undo,
 			POST /ui/pins/{cid}, POST /ui/pins/{cid}/address, POST /ui/pins/{cid}/replace,

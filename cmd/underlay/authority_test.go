@@ -96,7 +96,7 @@ func usesOfPins(d *daemon, c clusterapi.Cid) []resourceUse {
 		}},
 		{"unpin", func(ctx context.Context) error { return errOf(p.Unpin(ctx, c)) }},
 		{"bulk", func(ctx context.Context) error {
-			return p.ChangePins(ctx, []pinset.Op{pinset.PinOp(clusterapi.PinCid(c))})[0]
+			return p.ChangePins(ctx, []pins.Change{{Op: pinset.PinOp(clusterapi.PinCid(c))}})[0]
 		}},
 		{"unpin own", func(ctx context.Context) error { return errOf(p.UnpinOwn(ctx, c)) }},
 	}

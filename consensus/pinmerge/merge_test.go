@@ -65,6 +65,15 @@ func rules() map[string]rule {
 			merge: func(a, b pin) pin {
 				return withOptions(a, pinmerge.Repin(a.PinOptions, b.Name, b.Mode))
 			}},
+		"Amend": {merge: func(a, b pin) pin { return amended(a, b) }, both: "Metadata",
+			b: copies + "Name Mode ShardSize UserAllocations ExpireAt Origins", a: notOptions,
+			absent: "PinUpdate"},
+		"Amend, without options": {merge: func(a, _ pin) pin { return amended(a, pin{}) },
+			a:      notOptions + copies + labels + "UserAllocations ExpireAt Origins",
+			absent: "Mode ShardSize PinUpdate"},
+		"Amend, with resets": {a: notOptions + "Metadata Origins",
+			absent: copies + "Name Mode ShardSize UserAllocations ExpireAt PinUpdate",
+			merge:  func(a, _ pin) pin { return amended(a, pin{}, "name", "expiry", "copies", "peers") }},
 		"Complete": {merge: func(a, b pin) pin { return first(pinmerge.Complete(a, b, a)) },
 			a: notOptions + copies + labels + "Mode ShardSize UserAllocations ExpireAt PinUpdate Origins"},
 		"Complete, without options": {a: notOptions + "Mode ExpireAt", b: copies + labels + "Origins",
@@ -85,6 +94,10 @@ func rules() map[string]rule {
 			a:      notOptions + copies + labels + "Mode ShardSize ExpireAt Origins",
 			absent: "UserAllocations PinUpdate"},
 	}
+}
+
+func amended(old, given pin, reset ...string) pin {
+	return withOptions(old, pinmerge.Amend(old.PinOptions, given.PinOptions, reset))
 }
 
 func first(p pin, _ bool) pin { return p }

@@ -67,6 +67,8 @@ paths:
       summary: >-
         Pin and unpin many CIDs, one a line. Each line succeeds or fails by itself, and is answered
         in order.
+      parameters:
+        - { name: all-owners, in: query, description: "An administrator's unpins remove the claims of all accounts.", schema: { type: boolean } }
       requestBody:
         required: true
         content:
@@ -113,6 +115,24 @@ paths:
   /pins/{hash}/claims/own:
     parameters:
       - { name: hash, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: amend
+      summary: >-
+        Pin a CID with the parameters of `POST /pins/{hash}`. An existing claim of the caller keeps
+        the options that are left out, except the mode.
+      parameters:
+        - name: reset
+          in: query
+          description: >-
+            Options that go back to their defaults: `name`, `expiry`, `copies`, `peers` and
+            `meta-KEY`, separated by commas.
+          schema: { type: string }
+      responses:
+        "200":
+          description: The pin.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Pin" } }
+        "400": { $ref: "#/components/responses/Error" }
     delete:
       operationId: unpinOwn
       summary: >-
@@ -737,7 +757,7 @@ paths:
                 s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
                 blocks_only: { type: boolean }
                 release: { type: boolean }
-                lost: { type: boolean, description: With `release` it forgets an adopted repository that is gone for good. }
+                lost: { type: boolean, description: "With `release` it gives up what the cluster lacks, or a repository that is gone for good." }
                 name: { type: string }
                 label: { type: string }
                 account: { type: string }
@@ -2065,7 +2085,8 @@ components:
       type: object
       required: [cid]
       properties:
-        op: { type: string, enum: [pin, unpin], default: pin }
+        op: { type: string, enum: [pin, amend, unpin], default: pin }
+        reset: { type: array, items: { type: string }, description: "With `amend`; see that operation." }
         cid: { type: string }
         name: { type: string }
         mode: { type: string, enum: [recursive, direct] }

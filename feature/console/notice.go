@@ -55,7 +55,7 @@ func noticeOf(r *http.Request) notice {
 	case "undone":
 		return notice{Text: fmt.Sprintf("Restored %s, with all labels.", pins)}
 	case "pinned":
-		return notice{Text: "Pinned. The peers are fetching it."}
+		return notice{Text: "The pin is saved. The peers are looking for its content."}
 	case "replaced":
 		return notice{Text: "New version uploaded. Undo restores the old one beside it.",
 			Undo: q.Get("undo")}

@@ -86,19 +86,23 @@ type pinData struct {
 	Holders    []string
 	Peers      []pinPeer
 
-	CanPin, CanAdd bool
-	Removable      bool
-	ReadOnly       error // why the user cannot edit or replace the pin; nil if they can
-	Stuck          bool  // no reachable peer has the complete content
-	HolderAway     bool  // a holder is unreachable, and may have it
-	Public         bool  // the cluster searches the public IPFS network
-	Change         pinChange
-	Fault          string // the error text of a failed action, if any
+	CanPin, CanAdd  bool
+	Removable       bool
+	OthersRemovable bool  // the user can remove the claims of other accounts
+	ReadOnly        error // why the user cannot edit or replace the pin; nil if they can
+	Stuck           bool  // no reachable peer has the complete content
+	HolderAway      bool  // a holder is unreachable, and may have it
+	Public          bool  // the cluster searches the public IPFS network
+	Change          pinChange
+	Fault           string // the error text of a failed action, if any
 }
+
+// OnlyForAll reports whether the user can remove the pin only for all owners.
+func (d pinData) OnlyForAll() bool { return d.OthersRemovable && !d.Removable }
 
 // Replaceable reports whether the user can replace the pin with an upload.
 func (d pinData) Replaceable() bool {
-	return d.CanAdd && d.ReadOnly == nil && d.IsDataPin() && !d.Stuck &&
+	return d.CanAdd && d.ReadOnly == nil && !d.OnlyForAll() && d.IsDataPin() && !d.Stuck &&
 		d.Mode == clusterapi.PinModeRecursive &&
 		len(d.Names) == 0
 }
@@ -139,6 +143,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	if c.r.Header.Get("HX-Request") == "" {
 		d.ReadOnly = pg.pins.checkEditable(c, pin.Cid)
 		d.Removable = pg.pins.mayRemove(c, pin.Cid)
+		d.OthersRemovable = pg.pins.mayRemoveForAll(c, pin.Cid)
 		d.Link, d.Download = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
 		d.NeedsKey = c.needsKey()
 		at := pg.trees.rootOfPin(c, d.Title(), pin.Cid)

@@ -99,7 +99,8 @@ func (pg *pinPages) changePin(c *call, pin pinWithRevision) error {
 func (pg *pinPages) unpinPage(c *call, pin pinWithRevision) error {
 	return c.show("unpin", "Remove from the cluster", pinData{pinWithRevision: pin,
 		CanPin: c.can(pin.Path(), access.Pin), Removable: pg.pins.mayRemove(c, pin.Cid),
-		ReadOnly: pg.pins.checkEditable(c, pin.Cid), Fault: failureText(c.err)})
+		OthersRemovable: pg.pins.mayRemoveForAll(c, pin.Cid),
+		ReadOnly:        pg.pins.checkEditable(c, pin.Cid), Fault: failureText(c.err)})
 }
 
 func (pg *pinPages) unpin(c *call, pin pinWithRevision) error {

@@ -2,6 +2,8 @@ package console
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -55,9 +58,38 @@ func (ps pinStore) mayRemove(c *call, cid clusterapi.Cid) bool {
 	return ps.MayUnpin(c.ctx, cid) == nil
 }
 
+// mayRemoveForAll reports whether the user is an administrator who can remove the claims of other
+// accounts on a pin.
+func (ps pinStore) mayRemoveForAll(c *call, cid clusterapi.Cid) bool {
+	who := authz.OwnerOf(c.ctx)
+	if who.Confined || ps.MayUnpin(authz.WithAllOwners(c.ctx), cid) != nil {
+		return false
+	}
+	claims, _ := ps.Owners(c.ctx, cid) // after an error, the page does not offer the removal
+	return slices.ContainsFunc(claims, func(claim pinset.Claim) bool {
+		return !authz.Removes(c.ctx, authz.AccountOf(claim))
+	})
+}
+
+// removalContext returns the context for the removals of a form. The button "Remove for all owners"
+// extends them to the claims of other accounts.
+func removalContext(c *call) context.Context {
+	if c.form.Get("do") == removeForAll {
+		return authz.WithAllOwners(c.ctx)
+	}
+	return c.ctx
+}
+
+// removeForAll is the value of the button "Remove for all owners".
+const removeForAll = "remove-all-owners"
+
 // explainRefusal turns the error of a change to a pin into a message for the user. If the change
 // was forbidden because others own the pin, the message names those owners.
 func (ps pinStore) explainRefusal(c *call, cid clusterapi.Cid, err error) error {
+	if errors.Is(err, authz.ErrNeedsAllOwners) {
+		return fault.Errorf(http.StatusForbidden, "the pin %s belongs to somebody else; use “Remove "+
+			"for all owners” to remove it", short(cid.String()))
+	}
 	if err != nil && fault.Status(err) == http.StatusForbidden {
 		return cmp.Or(ps.checkEditable(c, cid), err)
 	}

@@ -32,6 +32,9 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 	if err := pg.pins.checkEditable(c, old.Cid); err != nil {
 		return err
 	}
+	if err := pg.pins.MayUnpin(c.ctx, old.Cid); err != nil { // refuses before the upload
+		return pg.pins.explainRefusal(c, old.Cid, err)
+	}
 	asked, err := pg.pins.withRequestedCopies(c, old.Pin)
 	if err != nil {
 		return err

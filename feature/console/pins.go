@@ -8,6 +8,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -39,23 +40,24 @@ func (pg *listPages) routes() []route {
 type pinsData struct {
 	pinSearch
 	pinList
-	Filters  []pinFilter
-	Sorts    []option
-	Fault    string // why the search is invalid, if it is
-	Missing  string // a CID that was searched for but is not pinned
-	Done     notice
-	Total    uint64 // the number of pins in the unfiltered list; 0 if unknown
-	Top      bool   // this is the first page of the unfiltered list
-	Private  string // the URL of the user's private files, if there are any
-	Mirrors  int    // the number of the user's mirrors
-	Names    []nameRow
-	Pager    pager // the current page within the list of published names
-	Files    []row // the matching files that the search has found inside folders
-	Projects projects
-	Removed  []pins.Removal
-	Self     string
-	First    string // the URL of the list's first page; empty on that page
-	CanPin   bool
+	Filters         []pinFilter
+	Sorts           []option
+	Fault           string // why the search is invalid, if it is
+	Missing         string // a CID that was searched for but is not pinned
+	Done            notice
+	Total           uint64 // the number of pins in the unfiltered list; 0 if unknown
+	Top             bool   // this is the first page of the unfiltered list
+	Private         string // the URL of the user's private files, if there are any
+	Mirrors         int    // the number of the user's mirrors
+	Names           []nameRow
+	Pager           pager // the current page within the list of published names
+	Files           []row // the matching files that the search has found inside folders
+	Projects        projects
+	Removed         []pins.Removal
+	Self            string
+	First           string // the URL of the list's first page; empty on that page
+	CanPin          bool
+	OthersRemovable bool // the user can remove the claims of other accounts
 }
 
 // Live reports whether the content list reloads itself periodically. A search that must sort its
@@ -92,6 +94,7 @@ func (pg *listPages) showPins(c *call, d pinsData) (err error) {
 		d.Sorts = slices.DeleteFunc(d.Sorts, func(o option) bool { return o.Value == "" })
 	}
 	d.Self = d.url()
+	d.OthersRemovable = !authz.OwnerOf(c.ctx).Confined
 	d.CanPin = c.can(pinsRoot+"/selected", access.Pin) && d.Mirror() == ""
 	if d.Missing == "" {
 		if err := pg.addResults(c, &d); err != nil {

@@ -39,7 +39,11 @@ type pinAction func(clusterapi.Cid) error
 // changeSelected applies the same action to many pins.
 func (pg *listPages) changeSelected(c *call) error {
 	s, err := pg.readSelection(c)
-	result := url.Values{"done": {c.form.Get("do")}, "n": {fmt.Sprint(len(s.cids))}}
+	done := c.form.Get("do")
+	if done == removeForAll {
+		done = "remove"
+	}
+	result := url.Values{"done": {done}, "n": {fmt.Sprint(len(s.cids))}}
 	var act pinAction
 	if err == nil {
 		act, err = pg.bulkAction(c, s, result)
@@ -59,7 +63,7 @@ func (pg *listPages) changeSelected(c *call) error {
 			Done: notice{Text: err.Error(), Undo: result.Get("undo"), Bad: true}})
 	}
 	to := s.search.url()
-	if c.form.Get("do") == "remove" && c.form.Has("all") {
+	if done == "remove" && c.form.Has("all") {
 		to = pinsRoot // all results of the search are removed, so show the whole list
 	}
 	return c.seeOther(withQuery(to, result))
@@ -145,14 +149,15 @@ func (pg *listPages) allPins(c *call, s pinSearch) (cids []clusterapi.Cid, err e
 // stores the removal's ID in result, so that the next page can offer an undo.
 func (pg *listPages) bulkAction(c *call, s selection, result url.Values) (pinAction, error) {
 	switch c.form.Get("do") {
-	case "remove":
+	case "remove", removeForAll:
 		id, err := pg.pins.BeginRemoval(c.ctx, pins.Removal{Title: s.title, Pins: len(s.cids)})
 		if err != nil {
 			return nil, err
 		}
 		result.Set("undo", id)
+		ctx := removalContext(c)
 		return func(cid clusterapi.Cid) error {
-			return pg.pins.explainRefusal(c, cid, pg.pins.Remove(c.ctx, id, cid, 0))
+			return pg.pins.explainRefusal(c, cid, pg.pins.Remove(ctx, id, cid, 0))
 		}, nil
 	case "retry":
 		return func(cid clusterapi.Cid) error {

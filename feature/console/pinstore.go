@@ -154,5 +154,6 @@ func (ps pinStore) removePin(c *call, pin pinWithRevision, title string) (undo s
 	if err != nil {
 		return "", err
 	}
-	return undo, ps.explainRefusal(c, pin.Cid, ps.Remove(c.ctx, undo, pin.Cid, pin.Revision))
+	err = ps.Remove(removalContext(c), undo, pin.Cid, pin.Revision)
+	return undo, ps.explainRefusal(c, pin.Cid, err)
 }

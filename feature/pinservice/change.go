@@ -33,7 +33,7 @@ func (s *Service) create(ctx context.Context, pin Pin) (request, error) {
 func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, error) {
 	var made request
 	build := func(d *draft) error {
-		old, err := s.findOwn(d.ctx, id)
+		old, err := s.findRemovable(d.ctx, id)
 		if err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, 
 // remove deletes a request and its claim. It returns errNoRequest for an unknown ID.
 func (s *Service) remove(ctx context.Context, id requestID) error {
 	err := s.change(ctx, func(d *draft) error {
-		old, err := s.findOwn(d.ctx, id)
+		old, err := s.findRemovable(d.ctx, id)
 		if err != nil {
 			return err
 		}
@@ -80,6 +80,17 @@ func (s *Service) findOwn(ctx context.Context, id requestID) (record, error) {
 	r, err := s.find(ctx, id)
 	if err == nil && !r.ownedBy(authz.OwnerOf(ctx)) {
 		return record{}, errNoRequest
+	}
+	return r, err
+}
+
+// findRemovable is findOwn for a request that is to be deleted or replaced. Clients delete all that
+// a search finds, and an administrator's search finds the requests of all accounts.
+func (s *Service) findRemovable(ctx context.Context, id requestID) (record, error) {
+	r, err := s.findOwn(ctx, id)
+	if err == nil && !authz.Removes(ctx, r.account) {
+		return record{}, fault.Errorf(http.StatusForbidden, "it belongs to somebody else; "+
+			"\"underlay pin rm %s\" removes only your own pins; %w", r.pin.Cid, authz.ErrNeedsAllOwners)
 	}
 	return r, err
 }

@@ -383,7 +383,12 @@ func TestRequestsBelongToTheirAccount(t *testing.T) {
 			t.Errorf("bob replaces a request of %q: %v", of, err)
 		}
 	}
-	next, err := r.replace(as(""), made["token alice"].id, Pin{Cid: cidOf(t, 4)})
+	hers := made["token alice"].id
+	if _, err := r.replace(as(""), hers, Pin{Cid: cidOf(t, 4)}); !errors.Is(err,
+		authz.ErrNeedsAllOwners) {
+		t.Errorf("an administrator replaces alice's request without all-owners: %v", err)
+	}
+	next, err := r.replace(authz.WithAllOwners(as("")), hers, Pin{Cid: cidOf(t, 4)})
 	if err != nil || next.account != "token alice" {
 		t.Errorf("an administrator replaces alice's request by one of %q, %v", next.account, err)
 	}

@@ -117,7 +117,7 @@ func TestIndexAgreesWithRecords(t *testing.T) {
 		for _, q := range all[round*10:][:10] {
 			switch random.IntN(6) {
 			case 0:
-				testkit.Must(t, r.remove(ctx, q.id))
+				testkit.Must(t, r.remove(authz.WithAllOwners(ctx), q.id))
 			case 1:
 				r.commit(pinset.UnpinOp(q.pin.Cid))
 			case 2:

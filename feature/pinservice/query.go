@@ -28,7 +28,8 @@ const (
 
 // parameters lists the parameters of GET /pins.
 func parameters() []string {
-	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta"}
+	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta",
+		"all-owners"}
 }
 
 // query selects the requests that meet all its conditions.

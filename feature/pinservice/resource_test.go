@@ -20,7 +20,7 @@ func TestReplacementDuringHandOver(t *testing.T) {
 		}
 		return authz.Owner{Name: id, MaxPins: 9}
 	}
-	if _, err := r.replace(admin, old.id, Pin{Cid: cidOf(t, 2)}); err != nil {
+	if _, err := r.replace(authz.WithAllOwners(admin), old.id, Pin{Cid: cidOf(t, 2)}); err != nil {
 		t.Fatal(err)
 	}
 	for account, want := range map[string]uint64{"giver": 0, "heir": 1} {

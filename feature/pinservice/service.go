@@ -206,13 +206,14 @@ func (s *Service) deletePin(r *http.Request, id requestID) (any, error) {
 
 // onChange makes the handler of a route that changes the request whose ID is in its path.
 func (s *Service) onChange(call func(*http.Request, requestID) (any, error)) fault.Handler {
-	return fault.JSON(http.StatusAccepted, func(r *http.Request) (any, error) {
+	change := fault.JSON(http.StatusAccepted, func(r *http.Request) (any, error) {
 		id, ok := parseRequestID(r.PathValue("id"))
 		if !ok {
 			return nil, s.refusePlain(r.Context(), r.PathValue("id"))
 		}
 		return call(r, id)
 	})
+	return access.WithAllOwners(change)
 }
 
 // badField returns the error for an invalid field or parameter.

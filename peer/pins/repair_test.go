@@ -204,7 +204,9 @@ func TestUnpinAsksTheResource(t *testing.T) {
 		{"the operator", w.ctx, true, errInAlbum.Error()},
 		{"its account", as("ann", true), true, errInAlbum.Error()},
 		{"another tenant", as("bob", true), true, state.ErrNotFound.Error()},
-		{"the operator", w.ctx, false, ""},
+		{"the operator", w.ctx, false, "--all-owners"},
+		{"the operator for all", authz.WithAllOwners(w.ctx), true, errInAlbum.Error()},
+		{"the operator for all", authz.WithAllOwners(w.ctx), false, ""},
 		{"its account", as("ann", true), false, ""},
 		{"another account", as("bob", false), false, "pinned for somebody else"},
 	} {

@@ -42,15 +42,16 @@ func (p *Pinset) unpinAndTrim(ctx context.Context, e pinset.Entry) (pinset.Entry
 }
 
 // withoutUnpinnedClaims decides which claims an unpin removes from an entry. If the owner of ctx
-// has a claim, only that claim is removed. Otherwise all claims that this owner may change are
-// removed, except those that a resource needs. The error is state.ErrNotFound when there is no pin.
+// has a claim, only that claim is removed. Otherwise, or with authz.WithAllOwners, all claims that
+// authz.Removes selects are removed, except those that a resource needs. The error is
+// state.ErrNotFound when there is no pin.
 func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 	e pinset.Entry) (pinset.Entry, error) {
 	who := authz.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {
 		return e, state.ErrNotFound
 	}
-	if e.PinOf(who.Name).Defined() {
+	if e.PinOf(who.Name).Defined() && !authz.ForAllOwners(ctx) {
 		return e.Without(func(c pinset.Claim) bool { return c.Owner == who.Name }), nil
 	}
 	var reason error // the refusal for the first visible claim that a resource still needs
@@ -63,12 +64,16 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 			reason = cmp.Or(reason, err)
 			return false
 		}
-		return who.May(authz.Change, authz.KindClaim, account)
+		return authz.Removes(ctx, account)
 	})
-	if len(rest.Claims) == len(e.Claims) {
+	switch {
+	case len(rest.Claims) < len(e.Claims):
+		return rest, nil
+	case reason != nil || who.Confined:
 		return e, cmp.Or(reason, notOwnerError(e.Cid))
 	}
-	return rest, nil
+	return e, httperr.With(http.StatusForbidden,
+		fmt.Errorf("%s is pinned for somebody else; %w", e.Cid, authz.ErrNeedsAllOwners))
 }
 
 // endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.

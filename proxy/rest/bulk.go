@@ -15,9 +15,11 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
@@ -35,11 +37,12 @@ const (
 
 // bulkChange is one line of a request. The options of a pin have the names of GET /allocations.
 type bulkChange struct {
-	Op   string   `json:"op"` // "pin" (default) or "unpin"
+	Op   string   `json:"op"` // "pin" (default), "amend" or "unpin"
 	Cid  givenCID `json:"cid"`
 	Mode string   `json:"mode"`
 	clusterapi.PinOptions
-	Type string `json:"type"` // "pin" (default)
+	Reset pinmerge.Reset `json:"reset"` // for "amend"
+	Type  string         `json:"type"`  // "pin" (default)
 	ignoredFields
 }
 
@@ -148,7 +151,7 @@ func (h *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 
 // bulkBatch holds the changes from a run of consecutive lines.
 type bulkBatch struct {
-	changes       []pinset.Op
+	changes       []pins.Change
 	resultIndexes []int // the index of each change in results
 	results       []api.BulkResult
 	errs          []error                 // of the changes, and of the lines that are none
@@ -208,7 +211,8 @@ func (b *bulkBatch) add(number int, line []byte) {
 		op = pinset.PinOp(clusterapi.PinWithOpts(change.Cid.Cid, change.PinOptions))
 	}
 	b.cids[change.Cid.Cid] = true
-	b.changes = append(b.changes, op)
+	b.changes = append(b.changes,
+		pins.Change{Op: op, Amends: change.Op == "amend", Reset: change.Reset})
 	b.resultIndexes = append(b.resultIndexes, len(b.results))
 	b.results = append(b.results, result)
 }
@@ -234,8 +238,13 @@ func parseBulk(line []byte) (bulkChange, error) {
 	case change.Type != "" && change.Type != clusterapi.DataType.String():
 		return change,
 			fmt.Errorf("a pin of type %q belongs to another pin and cannot be pinned by itself", change.Type)
-	case change.Op != "" && change.Op != "pin" && change.Op != "unpin":
-		return change, fmt.Errorf("op %q is neither pin nor unpin", change.Op)
+	case !slices.Contains([]string{"", "pin", "amend", "unpin"}, change.Op):
+		return change, fmt.Errorf("op %q is not pin, amend or unpin", change.Op)
+	case len(change.Reset) > 0 && change.Op != "amend":
+		return change, errors.New("reset needs the op amend")
+	}
+	if err := change.Reset.Check(); err != nil {
+		return change, err
 	}
 	change.PinOptions.Mode = clusterapi.PinModeFromString(change.Mode)
 	return change, CheckPinOptions(url.Values{"mode": {change.Mode}}, change.PinOptions)

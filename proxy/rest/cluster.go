@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
@@ -40,12 +41,14 @@ type Cluster interface {
 	PinGet(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
 	Claims(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error)
 	Pin(ctx context.Context, c clusterapi.Cid, o clusterapi.PinOptions) (clusterapi.Pin, error)
+	Amend(ctx context.Context, c clusterapi.Cid, given clusterapi.PinOptions,
+		reset pinmerge.Reset) (clusterapi.Pin, error)
 	Unpin(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
 	UnpinOwn(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
 	PinPath(ctx context.Context, w pins.Write, path string, o clusterapi.PinOptions) (clusterapi.Pin,
 		error)
 	UnpinPath(ctx context.Context, path string) (clusterapi.Pin, error)
-	ChangePins(ctx context.Context, changes []pinset.Op) []error
+	ChangePins(ctx context.Context, changes []pins.Change) []error
 
 	Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID, error)
 	BeginUpload(context.Context, pins.WriteOptions) (context.Context, pins.Write, ipld.DAGService)

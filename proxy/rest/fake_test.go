@@ -25,6 +25,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
@@ -195,6 +196,11 @@ func (f *fakeCluster) Pin(_ context.Context, c clusterapi.Cid,
 	defer f.mu.Unlock()
 	f.pins[c.String()] = p
 	return p, nil
+}
+
+func (f *fakeCluster) Amend(ctx context.Context, c clusterapi.Cid, o clusterapi.PinOptions,
+	_ pinmerge.Reset) (clusterapi.Pin, error) {
+	return f.Pin(ctx, c, o)
 }
 
 func (f *fakeCluster) UnpinOwn(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {

@@ -27,13 +27,14 @@ func parameters() []string {
 		"cid-profile", "pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
 		"shard-size", "since", "stream-channels", "type",
-		"name-roots", "no-pins", "user-allocations", "wrap-with-directory",
+		"name-roots", "no-pins", "user-allocations", "wrap-with-directory", "all-owners",
 	}
 }
 
 // allParameters lists the parameters of all routes.
 func allParameters() []string {
-	return append(parameters(), "at", "base", "bucket", "cold", "meta-", "pin", member.Parameter)
+	return append(parameters(), "at", "base", "bucket", "cold", "meta-", "pin", "reset",
+		member.Parameter)
 }
 
 func cidParam(r *http.Request) (clusterapi.Cid, error) {

@@ -12,16 +12,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // This file parses and checks the options of a pin.
 
-// Size limits of a pin, in bytes. Every peer loads each pin, and listings include it.
-const (
-	maxName     = 4 << 10
-	maxMetadata = 64 << 10
-)
+// maxName limits a pin's name, in bytes. Every peer loads each pin, and listings include it.
+const maxName = 4 << 10
 
 // ParsePinOptions parses and checks a pin's parameters, named as in the REST API. now is the
 // cluster time, against which pins expire. Its errors have status 400.
@@ -81,13 +79,9 @@ func CheckPinOptions(q url.Values, o clusterapi.PinOptions) error {
 	if len(o.Name) > maxName {
 		return fmt.Errorf("parameter name invalid: %d bytes, at most %d", len(o.Name), maxName)
 	}
-	metadata := 0
-	for key, value := range o.Metadata {
-		metadata += len(key) + len(value)
-	}
-	if metadata > maxMetadata {
-		return fmt.Errorf("parameters meta- invalid: %d bytes of metadata, at most %d", metadata,
-			maxMetadata)
+	if n := pins.MetadataBytes(o); n > pins.MaxMetadata {
+		return fmt.Errorf("parameters meta- invalid: %d bytes of metadata, at most %d", n,
+			pins.MaxMetadata)
 	}
 	return CheckReplication(o.ReplicationFactorMin, o.ReplicationFactorMax)
 }

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinmerge"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
@@ -22,6 +23,19 @@ func (h *handlers) pin(r *http.Request, c clusterapi.Cid) (any, error) {
 		return nil, err
 	}
 	return h.Cluster.Pin(r.Context(), c, o)
+}
+
+// amend is like pin, but the caller's claim keeps the options that the request leaves out.
+func (h *handlers) amend(r *http.Request, c clusterapi.Cid) (any, error) {
+	o, err := ParsePinOptions(r.URL.Query(), h.Cluster.Now())
+	if err != nil {
+		return nil, err
+	}
+	reset := pinmerge.ParseReset(r.URL.Query().Get("reset"))
+	if err := reset.Check(); err != nil {
+		return nil, badRequest("%w", err)
+	}
+	return h.Cluster.Amend(r.Context(), c, o, reset)
 }
 
 func (h *handlers) pinPath(r *http.Request, p string) (any, error) {

@@ -153,7 +153,7 @@ func (h *handlers) routes() []access.Route {
 		{Pattern: "GET /allocations", Handle: h.allocations},
 		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, h.allocation)},
 		{Pattern: "GET /pins", Handle: h.statusAll},
-		{Pattern: "POST /pins", Handle: h.bulk},
+		{Pattern: "POST /pins", Handle: access.WithAllOwners(h.bulk)},
 		{Pattern: "POST /pins/{hash}/recover", Handle: WithParam(cidParam, h.recoverOne)},
 		{Pattern: "POST /pins/recover", Handle: h.recoverAll},
 		{Pattern: "POST /pins/rebalance", Handle: h.rebalance},
@@ -163,9 +163,10 @@ func (h *handlers) routes() []access.Route {
 		{Pattern: "GET /check", Handle: Returns(h.checkRetrievable)},
 		{Pattern: "POST /pins/{hash}", Handle: WithParam(cidParam, h.pin)},
 		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, h.pinPath)},
-		{Pattern: "DELETE /pins/{hash}", Handle: WithParam(cidParam, h.unpin)},
-		{Pattern: "DELETE " + byPath, Handle: WithParam(pathParam, h.unpinPath)},
-		// After the route by path, because /pins/ipns/claims/own is a path.
+		{Pattern: "DELETE /pins/{hash}", Handle: access.WithAllOwners(WithParam(cidParam, h.unpin))},
+		{Pattern: "DELETE " + byPath, Handle: access.WithAllOwners(WithParam(pathParam, h.unpinPath))},
+		// After the routes by path, because /pins/ipns/claims/own is a path.
+		{Pattern: "POST /pins/{hash}/claims/own", Handle: WithParam(cidParam, h.amend)},
 		{Pattern: "DELETE /pins/{hash}/claims/own", Handle: WithParam(cidParam, h.unpinOwn)},
 		{Pattern: "GET /backup", Handle: h.backup},
 		{Pattern: "POST /restore", Handle: Returns(h.restore)},

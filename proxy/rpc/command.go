@@ -12,6 +12,7 @@ import (
 	corecommands "github.com/ipfs/kubo/core/commands"
 	"github.com/ipfs/kubo/core/corehttp"
 
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -94,6 +95,9 @@ func optionsOfCommands() map[string][]string {
 	for _, command := range Commands() {
 		options, _ := corecommands.Root.GetOptions(strings.Split(command, "/")) // the command exists
 		names[command] = slices.Collect(maps.Keys(options))
+		if unpins(command) {
+			names[command] = append(names[command], access.ParamAllOwners)
+		}
 	}
 	return names
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy"
+	"github.com/underlay/underlay/proxy/access"
 )
 
 // Pinset is the cluster's pinset. The pinner calls PinAndCommit and Update while it holds the
@@ -98,6 +99,24 @@ func requirePinset(pinset Pinset, next http.Handler) http.Handler {
 			}
 		}
 		next.ServeHTTP(w, r)
+	})
+}
+
+// unpins reports whether a command can remove claims.
+func unpins(command string) bool { return command == "pin/rm" || command == "pin/update" }
+
+// withAllOwners gives the commands that unpin the option all-owners, which kubo does not have.
+func withAllOwners(next http.Handler) http.Handler {
+	unpin := access.WithAllOwners(func(w http.ResponseWriter, r *http.Request) error {
+		next.ServeHTTP(w, r)
+		return nil
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !unpins(commandOf(r)) {
+			next.ServeHTTP(w, r)
+		} else if err := unpin(w, r); err != nil {
+			writeFailure(w, err)
+		}
 	})
 }
 

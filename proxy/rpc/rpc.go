@@ -93,7 +93,7 @@ func New(o Options) (*API, error) {
 	common := func(next http.Handler) http.Handler {
 		next = withContextIf(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.intercept(next)))
 		return withContextIf(o.ForReads, onlyReads, settings.intercept(proxy.WithConsistency(
-			withAcks(withWrite(o.Writes, next)))))
+			withAllOwners(withAcks(withWrite(o.Writes, next))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectLocal(o.Collect, own),

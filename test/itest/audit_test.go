@@ -105,11 +105,14 @@ func (s auditScene) pins(*testing.T) []auditCase {
 		{s.ann, "rpc pin/add?arg=" + one, "pin " + one},
 		{s.ann, "rpc pin/rm?arg=" + one, "unpin " + one},
 		{s.ann, "rest POST /pins/" + one, "pin " + one},
-		{s.root, "rest DELETE /pins/" + one, "unpin " + one},
+		{s.root, "rest DELETE /pins/" + one + "?all-owners=true", "unpin " + one},
 		{s.ann, "console /ui/pins cid=" + two, "pin " + two},
 		{s.bob, "rest POST /pins/" + two, "pin " + two},
 		{s.bob, "rest DELETE /pins/" + two, "unpin " + two},
-		{s.root, "rpc pin/rm?arg=" + two, "unpin " + two},
+		{s.root, "rpc pin/rm?all-owners=true&arg=" + two, "unpin " + two},
+		{s.ann, "rest POST /pins/" + one + "/claims/own", "pin " + one},
+		{s.root, "console /ui/pins/selected do=remove&cid=" + one, ""},
+		{s.root, "console /ui/pins/selected do=remove-all-owners&cid=" + one, "unpin " + one},
 	}
 }
 
@@ -126,8 +129,8 @@ func (s auditScene) requests(t *testing.T) []auditCase {
 	return []auditCase{
 		{s.ann, "rest POST /psa/pins" + body, "pin " + content},
 		{s.ann, "rest DELETE " + request(), "pin " + content},
-		{s.root, "rest POST " + request() + body, "pin " + content},
-		{s.root, "rest DELETE " + request(), "pin " + content},
+		{s.root, "rest POST " + request() + "?all-owners=true" + body, "pin " + content},
+		{s.root, "rest DELETE " + request() + "?all-owners=true", "pin " + content},
 		{s.bob, "rest DELETE " + request(), ""},
 	}
 }

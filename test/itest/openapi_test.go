@@ -72,6 +72,8 @@ func TestOpenAPI(t *testing.T) {
 		{"allocations", http.MethodGet, "/allocations?after=nonsense", "", 400},
 		{"claims", http.MethodGet, "/pins/" + InlineCID("described") + "/claims", "", 200},
 		{"claims", http.MethodGet, "/pins/" + InlineCID("not pinned") + "/claims", "", 404},
+		{"amend", http.MethodPost, "/pins/" + InlineCID("described") + "/claims/own", "", 200},
+		{"amend", http.MethodPost, "/pins/" + InlineCID("described") + "/claims/own?reset=x", "", 400},
 		{"unpinOwn", http.MethodDelete, "/pins/" + InlineCID("described") + "/claims/own", "", 200},
 		{"unpinOwn", http.MethodDelete, "/pins/" + InlineCID("described") + "/claims/own", "", 404},
 		{"bulk", http.MethodPost, "/pins", pins, 200},

@@ -20,7 +20,8 @@ type slips struct {
 	shop     claimant
 }
 
-// A repeated unpin of an own claim removes nothing else, and a mass unpin can be undone.
+// A repeated unpin removes no claim of another account, a repeated pin erases no option, and a mass
+// unpin can be undone.
 func TestSlips(t *testing.T) {
 	t.Parallel()
 	s := slips{site: startSite(t, 3, newDirectory(t))}
@@ -30,6 +31,9 @@ func TestSlips(t *testing.T) {
 	s.admin.must("copies", "2")
 	s.repeatOwnUnpins()
 	s.undoMassUnpin()
+	s.repeatUnpins()
+	s.pinAgain(s.admin, s.operator, 2)
+	s.printStates()
 
 	other := startSite(t, 1, newDirectory(t))
 	other.user(other.Peers[0]).says("restore --missing "+filepath.Join(s.admin.dir, "state.backup"),
@@ -101,7 +105,7 @@ func (s slips) undoMassUnpin() {
 		return nil
 	})
 
-	s.admin.must("pin", "rm", content, shared, shared, requested)
+	s.admin.must("pin", "rm", "--all-owners", content, shared, requested)
 	s.awaitCollected(content)
 	later := InlineCID("later")
 	s.pin(s.operator, later, "name=later")

@@ -26,6 +26,7 @@ func TestNewMixedCluster(t *testing.T) {
 			c.awaitUpgrade(upgraded, func(u api.Upgrade) bool {
 				return slices.Equal(u.Waiting, []string{old.Name})
 			})
+			c.pinAgain(c.shell(), old, -1)
 			c.switchTo(old, "")
 			c.awaitUpgrade(upgraded, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 		})

@@ -2,16 +2,14 @@ package commands
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
-	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 )
@@ -26,90 +24,66 @@ func pinCommand(g *cli.Globals) *cobra.Command {
 
 const waitHelp = "wait until all holders have the content; --timeout limits this"
 
-func pinAddCommand(g *cli.Globals) *cobra.Command {
-	var wait, direct bool
-	cmd := &cobra.Command{
-		Use:   "add NAME|CID|PATH...",
-		Short: "Pin content by CID or path",
-		Long: "Pin content by CID, or by a path such as /ipfs/CID/directory/file. The command returns " +
-			"when the pin is committed; the peers then fetch the blocks. With - it reads CIDs from " +
-			"standard input, one per line, and pins them in batches.",
-		Example: "  underlay pin add --name=website --copies=2 bafybei...\n" +
-			"  underlay pin add --wait --timeout=5m /ipfs/bafybei.../docs\n" +
-			"  underlay pin ls -q --prefix=old- | underlay pin add --name=kept -",
-	}
-	o := pinFlags(g, cmd)
-	cmd.Flags().BoolVar(&direct, "direct", false, "pin only this block, without the blocks that it "+
-		"links to")
-	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
-	cli.SetMainFlags(cmd, "", "name", "wait", "copies", "expire-in")
-	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		query, err := o.query(ctx, s)
-		if err != nil {
-			return err
-		}
-		if direct {
-			query.Set("mode", "direct")
-		}
-		if usesStdin(args) {
-			return changeMany(ctx, s, s.API.Bulk, "pin", query, wait)
-		}
-		s.Unpins = direct || o.expireIn != 0
-		given := slices.Clone(args)
-		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (clusterapi.Pin, error) {
-			options := maps.Clone(query)
-			// If the user identified the pin by its name, and gave no new one, keep that name.
-			if o.name == "" && !slices.Contains(given, target) {
-				old, err := s.API.Allocation(ctx, target)
-				if err == nil && slices.Contains(given, old.Name) {
-					options.Set("name", old.Name)
-					if api.HasAutoName(old) {
-						options.Set("meta-"+api.AutoNameKey, old.Name)
-					}
-				}
-			}
-			return s.API.Pin(ctx, target, options)
-		})
-		if err != nil || !wait {
-			return err
-		}
-		return awaitHolders(ctx, s, cids)
-	})
-}
-
-// changeEach calls change for the pin of each argument, prints each result, and returns the CIDs.
-func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
+// changeEach calls change and then show for each CID or path, and returns the CIDs of their pins.
+func changeEach(targets []string, show func(clusterapi.Pin) error,
 	change func(target string) (clusterapi.Pin, error)) (cids []string, err error) {
-	if err := s.ResolveTargets(ctx, args); err != nil {
-		return nil, err
-	}
-	for _, target := range args {
+	for _, target := range targets {
 		pin, err := change(target)
 		if err != nil {
 			return nil, cli.PrefixError(target, err)
 		}
-		cid := pin.Cid.String()
-		if err := s.Result(pin, cid, cli.JoinWords(did, cid, cli.Printable(pin.Name))); err != nil {
+		if err := show(pin); err != nil {
 			return nil, err
 		}
-		cids = append(cids, cid)
+		cids = append(cids, pin.Cid.String())
 	}
 	return cids, nil
 }
 
+// showAs returns a function that prints a pin after the word for its state.
+func showAs(s *cli.Session, state string) func(clusterapi.Pin) error {
+	return func(pin clusterapi.Pin) error {
+		cid := pin.Cid.String()
+		return s.Result(pin, cid, cli.JoinWords(state, cid, cli.Printable(pin.Name)))
+	}
+}
+
+// unpinFunc removes claims on a CID or a path.
+type unpinFunc func(ctx context.Context, target string) (clusterapi.Pin, error)
+
 // unpinEach removes the pin of each argument, in either CID version, and returns the CIDs.
-func unpinEach(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
+func unpinEach(ctx context.Context, s *cli.Session, args []string,
+	unpin unpinFunc) ([]string, error) {
 	s.Unpins = true
-	return changeEach(ctx, s, "unpinned", args, func(target string) (clusterapi.Pin, error) {
-		pin, err := s.API.Unpin(ctx, target)
+	if err := s.ResolveTargets(ctx, args); err != nil {
+		return nil, err
+	}
+	return changeEach(args, showAs(s, "unpinned"), func(target string) (clusterapi.Pin, error) {
+		pin, err := unpin(ctx, target)
 		if cli.IsStatus(err, http.StatusNotFound) {
 			if other, absent := s.API.Allocation(ctx, target); absent == nil {
 				s.Note("%s is not pinned; removing the pin of its other CID version, %s", target, other.Cid)
-				return s.API.Unpin(ctx, other.Cid.String())
+				return unpin(ctx, other.Cid.String())
 			}
 		}
 		return pin, err
 	})
+}
+
+// unpinEachForAll removes the claims of all owners on each argument, and returns the CIDs. It fails
+// if some of the content stays pinned.
+func unpinEachForAll(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
+	cids, err := unpinEach(ctx, s, args, s.API.UnpinAllOwners)
+	for _, cid := range cids {
+		switch left, absent := s.API.Allocation(ctx, cid); {
+		case absent == nil:
+			err = errors.Join(err, fmt.Errorf("%s is still pinned; repeat the command to remove that "+
+				"pin, or to learn what needs it", left.Cid))
+		case !cli.IsStatus(absent, http.StatusNotFound):
+			err = errors.Join(err, fmt.Errorf("check that the pin of %s is gone: %w", cid, absent))
+		}
+	}
+	return cids, err
 }
 
 // unpinEachOwn removes the caller's claim on each argument, and returns the CIDs. It does not try
@@ -119,37 +93,49 @@ func unpinEachOwn(ctx context.Context, s *cli.Session, args []string) ([]string,
 	if err := s.ResolveCIDs(ctx, args); err != nil {
 		return nil, err
 	}
-	return changeEach(ctx, s, "unpinned", args, func(cid string) (clusterapi.Pin, error) {
+	return changeEach(args, showAs(s, "unpinned"), func(cid string) (clusterapi.Pin, error) {
 		return s.API.UnpinOwn(ctx, cid)
 	})
 }
 
 func pinRemoveCommand(g *cli.Globals) *cobra.Command {
-	var wait, own bool
+	var wait, own, allOwners bool
 	cmd := &cobra.Command{
 		Use:        "rm NAME|CID|PATH...",
 		SuggestFor: []string{"remove", "delete", "unpin", "rm"},
 		Short:      "Remove pins",
 		Long: "Remove pins. The blocks stay until the next garbage collection. With - the command " +
 			"reads CIDs from standard input, one per line, and unpins them in batches.\n\n" +
-			"If you have no pin of your own on the content, the command removes those of others that " +
-			"you may change. In a script that may run twice, use --own.",
+			"If you have no pin of your own on the content, the command removes the pins of your " +
+			"pinning requests for it.",
 		Example: "  underlay pin rm bafybei... old-website\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
 		ValidArgsFunction: g.Completion(completePins),
 	}
-	cmd.Flags().BoolVar(&own, "own", false, "remove only your own pins, which is safe to repeat")
+	cmd.Flags().BoolVar(&own, "own", false, "leave the pins of your pinning requests alone")
+	cmd.Flags().BoolVar(&allOwners, "all-owners", false, "remove the pins of all accounts, as an "+
+		"administrator")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
 		"limits this")
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		each, many := unpinEach, bulkSender(s.API.Bulk)
-		if own {
-			each, many = unpinEachOwn, ownUnpinSender(s.API)
+		var cids []string
+		var err error
+		switch {
+		case own && allOwners:
+			return cli.Usagef("--own and --all-owners exclude each other")
+		case usesStdin(args) && own:
+			return changeMany(ctx, s, ownUnpinSender(s.API), "unpin", nil, wait)
+		case usesStdin(args) && allOwners:
+			return changeMany(ctx, s, s.API.BulkAllOwners, "unpin", nil, wait)
+		case usesStdin(args):
+			return changeMany(ctx, s, s.API.Bulk, "unpin", nil, wait)
+		case own:
+			cids, err = unpinEachOwn(ctx, s, args)
+		case allOwners:
+			cids, err = unpinEachForAll(ctx, s, args)
+		default:
+			cids, err = unpinEach(ctx, s, args, s.API.Unpin)
 		}
-		if usesStdin(args) {
-			return changeMany(ctx, s, many, "unpin", nil, wait)
-		}
-		cids, err := each(ctx, s, args)
 		if err != nil || !wait {
 			return err
 		}
@@ -184,23 +170,23 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		if name != "" {
 			query.Set("name", name)
 		}
-		cids, err := changeEach(ctx, s, "pinned", args[1:], func(target string) (clusterapi.Pin, error) {
+		if err := s.ResolveTargets(ctx, args[1:]); err != nil {
+			return err
+		}
+		cids, err := pinEach(ctx, s, args[1:], wait, func(target string) (clusterapi.Pin, error) {
 			pin, err := s.API.Pin(ctx, target, query)
 			if cli.IsStatus(err, http.StatusNotFound) {
 				err = fmt.Errorf("update the pin of %s: %w", args[0], err)
 			}
 			return pin, err
 		})
-		if err == nil && wait {
-			err = awaitHolders(ctx, s, cids)
-		}
 		if err != nil || !unpin || cids[0] == args[0] {
 			return err
 		}
 		if err := awaitSecondCopy(ctx, s, cids); err != nil {
 			return fmt.Errorf("%s stays pinned: %w", args[0], err)
 		}
-		_, err = unpinEach(ctx, s, args[:1])
+		_, err = unpinEach(ctx, s, args[:1], s.API.Unpin)
 		return err
 	})
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,8 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
+	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -27,6 +30,7 @@ type bulkChange struct {
 	Op  string `json:"op"`
 	Cid string `json:"cid"`
 	clusterapi.PinOptions
+	Reset []string `json:"reset,omitempty"`
 }
 
 // bulkSender applies lines of bulkChange, and reports the result of each.
@@ -69,7 +73,7 @@ func changeMany(ctx context.Context, s *cli.Session, send bulkSender, op string,
 	if wait {
 		return cli.Usagef("--wait cannot be used with -; \"underlay pin ls --status\" shows the progress")
 	}
-	template := bulkChange{Op: op}
+	template := bulkChange{Op: op, Reset: query["reset"]}
 	if err := template.FromQuery(query); err != nil {
 		return cli.UsageError{Err: err}
 	}
@@ -88,9 +92,10 @@ func changeMany(ctx context.Context, s *cli.Session, send bulkSender, op string,
 	}()
 	defer body.Close()
 	done, failed := 0, 0
+	doing := map[string]string{"amend": "pinning", "unpin": "unpinning"}[op]
 	show := func(result client.BulkResult) error {
 		done++
-		s.Progress.Show(op+"ning", uint64(done), 0, human.Plural(done, "CID"))
+		s.Progress.Show(doing, uint64(done), 0, human.Plural(done, "CID"))
 		if result.Error != "" {
 			failed++
 			s.Progress.Hide()
@@ -154,7 +159,11 @@ func writeChanges(w io.Writer, in io.Reader, template bulkChange) (found parseRe
 	buffered := bufio.NewWriter(w)
 	written := 0
 	out := json.NewEncoder(buffered)
-	found.notes, err = pinlist.ReadWithNotes(in, template.PinOptions, func(e pinlist.Entry) error {
+	defaults := template.PinOptions
+	// An entry that says "never" ends the expiry of an existing pin; one without an expiry does not.
+	unlisted := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+	defaults.ExpireAt = cmp.Or(defaults.ExpireAt, unlisted)
+	found.notes, err = pinlist.ReadWithNotes(in, defaults, func(e pinlist.Entry) error {
 		if template.Op == "unpin" && pinlist.IsOptionError(e.Err) {
 			e.Err, e.PinOptions = nil, template.PinOptions
 		}
@@ -173,7 +182,13 @@ func writeChanges(w io.Writer, in io.Reader, template bulkChange) (found parseRe
 		for written++; written < e.Number; written++ {
 			_ = buffered.WriteByte('\n') // the buffer keeps a write error, and the next write returns it
 		}
-		return out.Encode(bulkChange{template.Op, e.Cid, e.PinOptions})
+		change := bulkChange{template.Op, e.Cid, e.PinOptions, template.Reset}
+		if e.ExpireAt.Equal(unlisted) {
+			change.ExpireAt = time.Time{}
+		} else if e.ExpireAt.IsZero() && change.Op == "amend" {
+			change.Reset = append(slices.Clip(change.Reset), "expiry")
+		}
+		return out.Encode(change)
 	})
 	return found, errors.Join(err, buffered.Flush())
 }

@@ -22,6 +22,7 @@ type pinOptions struct {
 	name     string
 	on, meta []string
 	expireIn time.Duration
+	amends   bool           // the command can take options back, see addResets
 	copies   *api.CopyRange // nil without --copies
 }
 
@@ -47,7 +48,9 @@ func pinFlags(g *cli.Globals, cmd *cobra.Command) *pinOptions {
 	flags.StringSliceVar(&o.on, "on", nil, "`peers` that hold the copies, by name or ID; repeatable")
 	flags.Func("expire-in", "unpin after this `time`, such as 72h or 30d",
 		func(s string) (err error) {
-			o.expireIn, err = human.ParseLifetime(s)
+			if o.expireIn = 0; s != "never" || !o.amends {
+				o.expireIn, err = human.ParseLifetime(s)
+			}
 			return err
 		})
 	flags.StringArrayVar(&o.meta, "meta", nil, "metadata as `key=value`; repeatable")
@@ -104,4 +107,23 @@ func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 		}
 	}
 	return q, nil
+}
+
+// addResets adds the options that the flags set back to their defaults to the result of query.
+func (o *pinOptions) addResets(q url.Values) {
+	reset := func(option string, isDefault bool, flags ...string) {
+		if isDefault && slices.ContainsFunc(flags, o.flags.Changed) {
+			q.Add("reset", option)
+		}
+	}
+	reset("name", o.name == "", "name")
+	reset("expiry", o.expireIn == 0, "expire-in")
+	reset("copies", !slices.ContainsFunc(replicationFlags(), q.Has), "copies", "replication")
+	reset("peers", len(o.on) == 0, "on")
+	for _, pair := range o.meta {
+		if key, value, _ := strings.Cut(pair, "="); value == "" {
+			q.Del("meta-" + key)
+			q.Add("reset", "meta-"+key)
+		}
+	}
 }

@@ -12,7 +12,7 @@ import (
 // The lines of known programs. Each begins with a CID, after its prefix if it has one.
 var (
 	// `ipfs add`, `ipfs pin add`, `ipfs pin rm`, their equivalents here, and `w3 list`
-	prefixedLine = regexp.MustCompile(`^(added|pinned|unpinned|⁂) +(\S+) *(.*)$`)
+	prefixedLine = regexp.MustCompile(`^(added|pinned|pinning|unpinned|⁂) +(\S+) *(.*)$`)
 	// `ipfs pin ls`
 	kuboPin = regexp.MustCompile(`^ (recursive|direct|indirect)(?:[ \t]+(.*))?$`)
 	// `ipfs pin remote ls`; a terminal turns its tabs into spaces
