@@ -23,7 +23,7 @@ type Grant struct {
 	Kind string `json:"kind,omitempty"`
 	// ObjectsOnly forbids an S3 key to create, change or delete buckets, and to lift locks.
 	ObjectsOnly bool `json:"objects_only,omitempty"`
-	// NoDelete also forbids the S3 key to delete objects and versions.
+	// NoDelete also forbids the S3 key to delete objects and versions, and to overwrite them.
 	NoDelete bool `json:"no_delete,omitempty"`
 	Quota
 	Token string `json:"token,omitempty"` // the secret, only in the response that creates it

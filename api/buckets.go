@@ -34,6 +34,8 @@ type Bucket struct {
 	Website string `json:"website,omitempty"`
 	// Problem says why the last change was not published.
 	Problem string `json:"problem,omitempty"`
+	// Omitted is the key of one of the hidden objects that the website leaves out, such as .env.
+	Omitted string `json:"omitted,omitempty"`
 	// Faults describes stored settings that cannot be applied, such as a policy with NotPrincipal.
 	Faults []string `json:"faults,omitempty"`
 	// Objects and Bytes count the latest versions. Bucket lists omit them.
@@ -111,6 +113,6 @@ type S3Key struct {
 	Secret   string `json:"secret"`
 	Endpoint string `json:"endpoint"` // empty: the responding peer does not serve S3
 	Region   string `json:"region"`
-	// DefaultKind is the kind of new buckets if the key has none; empty: nobody has chosen.
+	// DefaultKind is the kind of new buckets if the key has none.
 	DefaultKind string `json:"default_kind,omitempty"`
 }

@@ -28,10 +28,18 @@ func (c *Client) GiveBucket(ctx context.Context, name, account string) (api.Buck
 }
 
 // SetBucketKind makes a bucket api.Private or api.OnIPFS. The cluster then rewrites its objects in
-// the background. The field Changing in the result of Bucket is set until that is done.
+// the background. The field Changing in the result of Bucket is set until that is done. Only
+// PrivatizeBucket makes a bucket with objects private.
 func (c *Client) SetBucketKind(ctx context.Context, name, kind string) (api.Bucket, error) {
 	return call[api.Bucket](ctx, c,
 		route("POST /buckets/{}/kind", name).withBody(api.KindRequest{Kind: kind}))
+}
+
+// PrivatizeBucket makes a bucket private. If it has objects, the caller must be an administrator,
+// and must call CollectGarbage when they are rewritten. The gateway serves them until then.
+func (c *Client) PrivatizeBucket(ctx context.Context, name string) (api.Bucket, error) {
+	return call[api.Bucket](ctx, c, route("POST /buckets/{}/kind", name).flag("gc-later", true).
+		withBody(api.KindRequest{Kind: api.Private}))
 }
 
 // SetBucketCopies gives a bucket its own number of copies. With the zero value it follows the

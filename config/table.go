@@ -244,7 +244,7 @@ func (c *Config) apiRows() []Setting {
 			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
 		fixed(&c.S3.Buckets, "s3.buckets", "", oneOf("", "private", "on-ipfs"),
 			"Kind of a new bucket if neither the request nor the key chooses: private or on-ipfs; "+
-				"empty: on IPFS, and marked as not chosen.").sameOn(allMembers),
+				"empty: private.").sameOn(allMembers),
 	}
 }
 

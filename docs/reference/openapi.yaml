@@ -1249,6 +1249,8 @@ paths:
       operationId: setBucketKind
       summary: Make a bucket private, or put it on IPFS.
       description: New objects get the kind at once. The others are rewritten in the background, and `changing` shows the progress.
+      parameters:
+        - { name: gc-later, in: query, schema: { type: boolean }, description: "An administrator needs it to make a bucket with objects private, and calls POST /ipfs/gc after the rewriting." }
       requestBody:
         required: true
         content:
@@ -2601,7 +2603,7 @@ components:
         token: { type: string, description: "Secret of a token, only when it is created." }
         bucket: { type: string, description: The only bucket that an S3 key may use. }
         kind: { type: string, enum: [private, on-ipfs], description: The kind of the buckets that an S3 key creates. }
-        default_kind: { type: string, description: "For a new S3 key, the setting s3.buckets." }
+        default_kind: { type: string, description: "For a new S3 key, the kind of new buckets unless the key has one." }
         objects_only: { type: boolean }
         no_delete: { type: boolean }
         secret: { type: string, description: The secret of a new S3 key. }
@@ -2634,6 +2636,7 @@ components:
         versioning: { type: string, enum: [Enabled, Suspended] }
         kind: { type: string, enum: [private, on-ipfs] }
         unchosen: { type: boolean, description: It is on IPFS because nobody has chosen its kind. }
+        omitted: { type: string, description: The key of one of the hidden objects that its website leaves out. }
         uncollected: { type: boolean, description: "It has become private, and the gateway serves its old blocks until POST /ipfs/gc succeeds on all members." }
         changing:
           type: object

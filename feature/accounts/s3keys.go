@@ -26,7 +26,7 @@ type S3 struct {
 	Sealer records.Sealer
 	// Endpoint and Region are returned with a new key, so that its user can configure a client.
 	Endpoint, Region string
-	// DefaultKind is the default kind of new buckets. It is empty if none is configured.
+	// DefaultKind is the default kind of new buckets. Empty means private.
 	DefaultKind string
 }
 
@@ -39,7 +39,7 @@ type S3Key struct {
 	// Kind is the kind of the buckets that the key creates. Empty means the cluster's default.
 	Kind string
 	// ObjectsOnly forbids creating or changing buckets, and lifting object locks. NoDelete forbids
-	// deletions, and requires ObjectsOnly.
+	// deletions and overwrites, and requires ObjectsOnly.
 	ObjectsOnly, NoDelete bool
 }
 
@@ -79,7 +79,7 @@ func (g *Guard) makeS3Key(r *http.Request, w api.S3KeyRequest) (any, error) {
 	c.Sealed = s3.Sealer.Seal(c.key, []byte(w.Secret))
 	shown, err := g.add(r.Context(), c, w.GrantRequest)
 	return api.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region,
-		DefaultKind: s3.DefaultKind}, err
+		DefaultKind: cmp.Or(s3.DefaultKind, api.Private)}, err
 }
 
 func checkS3Key(w api.S3KeyRequest) error {

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -9,9 +10,11 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -44,10 +47,10 @@ func (pg *bucketPages) routes() []route {
 // bucketsData is the input of the template that shows the list of buckets, or one folder of a
 // bucket.
 type bucketsData struct {
-	CanChange, CanMakeKeys bool
-	Done                   notice
-	Rows                   []objectRow
-	Mirrors                []mirrorCard // set only for tenants, because they have no overview
+	CanChange, IsAdmin bool
+	Done               notice
+	Rows               []objectRow
+	Mirrors            []mirrorCard // set only for tenants, because they have no overview
 
 	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
 	Copies        *api.CopyRange  // the bucket's own number of copies; nil for the cluster's default
@@ -77,7 +80,7 @@ func listingPath(c *call, b *buckets.Bucket) string {
 }
 
 // ForUploads reports whether the page shows a bucket that the console created for private uploads.
-func (d bucketsData) ForUploads() bool { return d.Bucket != nil && isPrivateUploadBucket(d.Bucket) }
+func (d bucketsData) ForUploads() bool { return d.Bucket != nil && d.Bucket.TakesPersonalFiles() }
 
 func (pg *bucketPages) bucketList(c *call) error {
 	all, err := pg.buckets.List(c.ctx)
@@ -85,7 +88,7 @@ func (pg *bucketPages) bucketList(c *call) error {
 		return err
 	}
 	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin),
-		CanMakeKeys: c.can(keysRoot, access.Admin)}
+		IsAdmin: c.can(keysRoot, access.Admin)}
 	for _, b := range all {
 		shown, err := b.ToAPIWithStatus(c.ctx)
 		if err != nil {
@@ -138,7 +141,7 @@ func (pg *bucketPages) bucketPage(c *call) error {
 func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
-	d.Bucket, d.State = b, b.ToAPI()
+	d.Bucket, d.State, d.IsAdmin = b, b.ToAPI(), c.can(keysRoot, access.Admin)
 	d.Prefix, d.Search = c.r.FormValue("prefix"), c.r.FormValue("q")
 	d.Breadcrumbs = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
 	if isOwnPrivateBucket(c, b) && !c.isTenant() {
@@ -234,10 +237,12 @@ func (pg *bucketPages) changeBucket(c *call) error {
 			return err
 		}
 		return c.redirectDone(next, "unshared")
-	case api.Private, api.OnIPFS:
+	case api.Private:
 		act.Action = buckets.SetKind
-		kind := buckets.Kind(c.r.FormValue("do"))
-		do = func(ctx context.Context) error { return b.SetKind(ctx, kind) }
+		do = func(context.Context) error { return makePrivate(c, b) }
+	case api.OnIPFS:
+		act.Action = buckets.SetKind
+		do = func(ctx context.Context) error { return b.SetKind(ctx, buckets.OnIPFS) }
 	case "publish":
 		act.Action = buckets.PutBucketWebsite
 		do = b.Publish
@@ -267,4 +272,32 @@ func (pg *bucketPages) changeBucket(c *call) error {
 		return err
 	}
 	return c.seeOther(next)
+}
+
+// rewritePoll is the pause between two looks at the rewriting of a bucket.
+const rewritePoll = 200 * time.Millisecond
+
+// makePrivate makes a bucket private. If an administrator has thus started a rewriting, it waits
+// for its end, and collects the unencrypted blocks on all peers.
+func makePrivate(c *call, b *buckets.Bucket) error {
+	if err := b.Privatize(c.ctx); err != nil || authz.OwnerOf(c.ctx).Confined {
+		return err
+	}
+	state, err := b.ToAPIWithStatus(c.ctx)
+	if err != nil || state.Changing == nil && !state.Uncollected {
+		return err
+	}
+	for left := state.Changing; left != nil; {
+		if left.Problem != "" { // the bucket's page shows the problem, and offers to finish
+			return nil
+		}
+		if !syncs.Sleep(c.ctx, rewritePoll) {
+			return fmt.Errorf("wait for the objects of %s: %w", b.Name, context.Cause(c.ctx))
+		}
+		if left, err = b.KindProgress(c.ctx); err != nil {
+			return err
+		}
+	}
+	// If a peer fails to collect, the bucket keeps its mark, and its page says so.
+	return c.callAPI(http.MethodPost, "/ipfs/gc", nil, nil)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -67,7 +68,8 @@ func (h *historyBuilder) add(e api.Event) bool {
 	if isObject {
 		h.removePin(e)
 	}
-	if strings.HasPrefix(bucket, privatePrefix) && isObject { // the history omits private uploads
+	// The history omits private uploads.
+	if strings.HasPrefix(bucket, buckets.PersonalPrefix) && isObject {
 		return true
 	}
 	key := e.Type + " " + e.By

@@ -53,7 +53,7 @@ func keyScopeOptions() []option {
 	return []option{
 		{"buckets", "manage buckets and objects"},
 		{"objects", "read, write and delete objects"},
-		{"keep", "read and write objects, but not delete them"},
+		{"keep", "read and write objects, but not delete or overwrite them"},
 		{"read", "only read"},
 	}
 }
@@ -65,7 +65,7 @@ func keyRightsText(key api.Grant) string {
 	case !scopes.Allows(access.Pin):
 		return "only read"
 	case key.NoDelete:
-		return "read and write objects, but not delete them"
+		return "read and write objects, but not delete or overwrite them"
 	case key.ObjectsOnly:
 		return "read, write and delete objects"
 	case scopes.Allows(access.Admin):
@@ -128,7 +128,7 @@ func (pg *keyPages) createKey(c *call) error {
 		return badRequest("the form names no permission")
 	}
 	// By default, a key for one bucket belongs to that bucket's owner. Any other key gets a new
-	// account: in the user's, it could read and delete the user's private files.
+	// account: in the user's, it could read and delete the user's buckets.
 	if wanted.Bucket == "" && wanted.For == "" {
 		wanted.ID, wanted.Secret = accounts.NewS3KeyPair()
 	} else if wanted.For == "" {

@@ -79,7 +79,7 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 		return err
 	}
 	o := buckets.Object{Key: key, Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), contentType),
-		StaysPrivate: isPrivateUploadBucket(b) || old.StaysPrivate}
+		StaysPrivate: b.TakesPersonalFiles() || old.StaysPrivate}
 	_, err = b.Put(f.c.ctx, o, buckets.FromReader(content), func(current buckets.Object) error {
 		if current.Exists() && !userAgreesToReplace(f.c) && b.Versioning != buckets.Enabled {
 			return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", key)

@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"mime/multipart"
@@ -25,8 +24,6 @@ import (
 // This file stores private uploads, in a bucket that the console creates for each account.
 
 const (
-	// privatePrefix begins the names of the buckets for private uploads. A random suffix follows.
-	privatePrefix = "private-files-"
 	// privateTitle is the title that pages show for a bucket of private uploads.
 	privateTitle = "Private files"
 	// defaultLifetime is how long the link to an upload is valid, unless the user chooses.
@@ -39,20 +36,9 @@ type privateStore struct {
 	shares  *shares.Store
 }
 
-// isPrivateUploadBucket reports whether a bucket is for private uploads. A bucket with a policy or
-// any other S3 configuration document does not count, because others may be allowed to read it.
-func isPrivateUploadBucket(b *buckets.Bucket) bool {
-	for _, document := range b.Documents {
-		if document != "" {
-			return false
-		}
-	}
-	return strings.HasPrefix(b.Name, privatePrefix) && b.IsPrivate()
-}
-
 // isOwnPrivateBucket reports whether a bucket is for the user's private uploads.
 func isOwnPrivateBucket(c *call, b *buckets.Bucket) bool {
-	return b.Account == authz.OwnerOf(c.ctx).Name && isPrivateUploadBucket(b)
+	return b.Account == authz.OwnerOf(c.ctx).Name && b.TakesPersonalFiles()
 }
 
 // bucketTitle returns the display name of a bucket.
@@ -60,7 +46,7 @@ func bucketTitle(c *call, b *buckets.Bucket) string {
 	switch {
 	case isOwnPrivateBucket(c, b):
 		return privateTitle
-	case isPrivateUploadBucket(b):
+	case b.TakesPersonalFiles():
 		return privateTitle + " of " + c.Who(b.Account)
 	}
 	return b.Name
@@ -85,7 +71,7 @@ func (ps privateStore) ownBucket(c *call) (*buckets.Bucket, error) {
 func (ps privateStore) openOwnFolder(c *call) (objectFolder, error) {
 	b, err := ps.ownBucket(c)
 	if err == nil && b == nil {
-		name := privatePrefix + strings.ToLower(rand.Text()[:6])
+		name := buckets.NewPersonalName()
 		err = ps.buckets.Create(c.ctx, name, buckets.Settings{Kind: buckets.Private})
 		if err == nil {
 			b, err = ps.buckets.OwnBucket(c.ctx, name)

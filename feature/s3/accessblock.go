@@ -69,7 +69,7 @@ func (c *call) accessBlock() customSetting {
 }
 
 // putAccessBlock stores a public access block. Everybody can read a bucket on IPFS, so
-// RestrictPublicBuckets also makes it private.
+// RestrictPublicBuckets also makes it private, which needs an empty bucket.
 func (c *call) putAccessBlock(b *buckets.Bucket, document []byte) error {
 	known := schema{"": "BlockPublicAcls IgnorePublicAcls BlockPublicPolicy RestrictPublicBuckets"}
 	if err := known.check(document); err != nil {

@@ -52,6 +52,7 @@ func testAccessBlock(c caller) {
 		`"Action":"s3:PutEncryptionConfiguration","Resource":"arn:aws:s3:::BUCKET"}]}`).is(204)
 	other.send("PUT ?publicAccessBlock", document("RestrictPublicBuckets", "true")).denied()
 
+	c.privatize()
 	block("RestrictPublicBuckets")
 	stranger.do("GET /a").denied()
 	bob.do("GET /a").denied()

@@ -30,7 +30,7 @@ func (store) ListBuckets(ctx context.Context, in s3response.ListBucketsInput) (
 	out.Owner, out.Prefix = s3response.CanonicalUser{ID: in.Owner, DisplayName: in.Owner}, in.Prefix
 	for _, b := range all {
 		if b.Name <= in.ContinuationToken || !strings.HasPrefix(b.Name, in.Prefix) ||
-			c.admit(b.Name) != nil {
+			c.admit(b.Name) != nil || c.isClosed(b) {
 			continue
 		}
 		if n := len(out.Buckets.Bucket); n == int(in.MaxBuckets) {
@@ -46,6 +46,9 @@ func (store) ListBuckets(ctx context.Context, in s3response.ListBucketsInput) (
 func (store) CreateBucket(ctx context.Context, in *s3.CreateBucketInput, acl []byte) error {
 	c, name := callOf(ctx), *in.Bucket
 	if err := c.admit(name); err != nil {
+		return c.translate(err, name)
+	}
+	if err := c.checkNewName(name); err != nil {
 		return c.translate(err, name)
 	}
 	with, err := c.settingsOfNew(in, acl)

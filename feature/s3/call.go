@@ -109,6 +109,19 @@ func (c *call) bucket(name string) (*buckets.Bucket, error) {
 	if err := c.admit(name); err != nil {
 		return nil, c.translate(err, name)
 	}
+	b, err := c.lookUp(name)
+	if err != nil {
+		return nil, err
+	}
+	if c.isClosed(b) {
+		return nil, errPersonal(name)
+	}
+	b.KeepsObjects = c.key.NoDelete
+	return b, nil
+}
+
+// lookUp returns a bucket without regard to the request's key.
+func (c *call) lookUp(name string) (*buckets.Bucket, error) {
 	var b *buckets.Bucket
 	var err error
 	switch {

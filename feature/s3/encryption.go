@@ -85,8 +85,8 @@ func encryptionOf(b *buckets.Bucket) (string, error) {
 	return cmp.Or(b.Documents[docEncryption], defaultEncryption), nil
 }
 
-// putEncryption makes a bucket private. It accepts the elements about keys of KMS and of customers
-// that make no difference without such keys.
+// putEncryption makes an empty bucket private. It accepts the elements about keys of KMS and of
+// customers that make no difference without such keys.
 func (c *call) putEncryption(b *buckets.Bucket, document []byte) error {
 	known := schema{"": "Rule",
 		"Rule":                               "ApplyServerSideEncryptionByDefault BucketKeyEnabled BlockedEncryptionTypes",

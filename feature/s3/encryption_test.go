@@ -19,7 +19,13 @@ func encryptionWith(byDefault ...string) string {
 		element("Rule", element("ApplyServerSideEncryptionByDefault", byDefault...)))
 }
 
-// private makes the caller's bucket private.
+// privatize makes the caller's bucket private as an administrator does.
+func (c caller) privatize() {
+	c.t.Helper()
+	testkit.Must(c.t, c.stored().Privatize(authz.AsOperator(c.t.Context())))
+}
+
+// private makes the caller's empty bucket private.
 func (c caller) private() caller {
 	c.t.Helper()
 	c.send("PUT ?encryption", encryptionWith(element("SSEAlgorithm", "AES256"))).is(200)

@@ -43,6 +43,7 @@ func testExport(c caller) {
 	}
 	adopt(nil, false)
 	c.do("HEAD").is(404)
+	c.withNewBucket("") // on IPFS
 	adopt(strings.NewReader(hello), false)
 	adopt(strings.NewReader(hello), true)
 	adopt(nil, true)
@@ -60,7 +61,12 @@ func testExport(c caller) {
 	}
 	c.do("GET /b").shows(200, "newer")
 
-	c.private()
+	object.Options.Name = "s3://adopted-new/b"
+	_, err := exporter.AdoptObject(asAnn, object, strings.NewReader(hello))
+	testkit.Must(c.t, err)
+	c.do("HEAD //adopted-new/b").hidesCid()
+
+	c.privatize()
 	testkit.Must(c.t, exporter.EachObject(asAnn, func(o ExportedObject, err error) error {
 		if o.Options.Name == "s3://adopted/b" {
 			pin = o.Options

@@ -31,7 +31,7 @@ type Options struct {
 	Uploads *upload.Budget // nil: no limit
 	Traffic *traffic.Meter // for anonymous reads; nil: no limit
 	Logger  *slog.Logger
-	// DefaultKind is for new buckets if neither the request nor the key chooses; it may be empty.
+	// DefaultKind is for new buckets if neither the request nor the key chooses; empty: private.
 	DefaultKind buckets.Kind
 }
 

@@ -45,7 +45,7 @@ type server struct {
 	names    *sites.Sites
 	url      string
 	accounts http.Handler
-	ann, bob api.S3Key // the keys of two ordinary accounts
+	ann, bob api.S3Key // the keys of two ordinary accounts, whose new buckets are on IPFS
 }
 
 func startServer(t *testing.T) *server {
@@ -74,8 +74,8 @@ func serverOf(t *testing.T, p *peer.Peer) *server {
 }
 
 func (s *server) addKeys(t *testing.T) {
-	s.ann = s.newKey(t, `{"id": "ann", "secret": "the secret of ann"}`)
-	s.bob = s.newKey(t, `{"id": "bob", "secret": "the secret of bob"}`)
+	s.ann = s.newKey(t, `{"id": "ann", "secret": "the secret of ann", "kind": "on-ipfs"}`)
+	s.bob = s.newKey(t, `{"id": "bob", "secret": "the secret of bob", "kind": "on-ipfs"}`)
 }
 
 // newKey creates a key. An imported key gets an account whose principal is the key's ID.

@@ -76,7 +76,7 @@ func racesWithSettings() []lagRace {
 		{"policy-delete", bobWithPolicy, dropPolicy, func(c caller) { c.do("DELETE /a").denied() }},
 		{"policy-added", func(c caller) caller { return c.as(c.bob) },
 			func(owner, _ caller) { bobWithPolicy(owner) }, func(c caller) { c.put("b", unique) }},
-		{"private", nil, func(owner, _ caller) { owner.private() },
+		{"private", withoutObjects, func(owner, _ caller) { owner.private() },
 			func(c caller) { c.put("b", unique).hidesCid() }},
 		{"versioning", nil, func(owner, _ caller) { owner.setVersioning("Enabled").is(200) },
 			func(c caller) { c.do("DELETE /a").is(204, "X-Amz-Delete-Marker: true") }},
@@ -126,6 +126,10 @@ func racesWithObjects() []lagRace {
 			func(c caller) { c.put("a", "last"); c.do("GET /a").shows(200, "last") }},
 		{"now-present", nil, store("b"),
 			func(c caller) { c.send("PUT /b", unique, absent).fails(412, failed) }},
+		{"no-overwrite", func(c caller) caller {
+			return c.as(c.newKey(c.t, `{"no_delete":true,"for":"`+c.key.Account+`"}`))
+		}, func(owner, _ caller) { owner.put("b", "written first") },
+			func(c caller) { c.send("PUT /b", unique).denied() }},
 		{"now-absent", nil, remove, func(c caller) { c.put("a", unique, absent) }},
 		{"now-other", nil, store("a"),
 			func(c caller) { c.send("PUT /a", unique, "If-Match: "+helloTag).fails(412, failed) }},

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"encoding/xml"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/versity/versitygw/s3err"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
 // bypassHeader asks to delete a version under governance retention, or to shorten that.
@@ -52,6 +54,29 @@ func (c *call) checkObjectsOnly(bucket string) error {
 		}
 	}
 	return errLimit("This key is only for objects. It may not create, change or delete buckets.")
+}
+
+// isClosed reports whether a bucket has a user's private files, and the request's key does not name
+// it. No scope or policy lifts that limit.
+func (c *call) isClosed(b *buckets.Bucket) bool {
+	return c.key.ID != "" && c.key.Bucket != b.Name && b.IsPersonal()
+}
+
+// checkNewName refuses to create a bucket that would be closed to the request's own key.
+func (c *call) checkNewName(name string) error {
+	if c.key.Bucket == name || !strings.HasPrefix(name, buckets.PersonalPrefix) {
+		return nil
+	}
+	_, err := c.o.Buckets.Bucket(c.ctx, name)
+	if errors.Is(err, buckets.ErrNoBucket) {
+		return errPersonal(name)
+	}
+	return err
+}
+
+func errPersonal(bucket string) error {
+	return errLimit("Buckets named " + buckets.PersonalPrefix + "... are for the private files of " +
+		"the console. Only a key from \"underlay s3 key create --bucket " + bucket + "\" may use it.")
 }
 
 func errLimit(text string) error {

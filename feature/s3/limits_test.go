@@ -168,10 +168,10 @@ func testKeyOptions(c caller) {
 	c.manage("POST tokens", `{"name": "t", "scopes": ["admin"], "no_delete": true}`).is(400, "S3 key")
 	key := c.newKey(c.t, `{"for": "terms"}`)
 	for i, step := range []struct {
-		change, shows, kind string // of a new bucket; empty: not chosen
+		change, shows, kind string // kind is that of a new bucket
 		strict              bool
 	}{
-		{`{}`, "!kind", "", false},
+		{`{}`, "!kind", api.Private, false},
 		{`{"kind": "on-ipfs"}`, `"kind":"on-ipfs"`, api.OnIPFS, false},
 		{`{"no_delete": true}`, `"objects_only":true,"no_delete":true`, "none", true},
 		{`{"max_pins": 5}`, `"no_delete":true`, "none", true},

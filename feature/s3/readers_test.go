@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -79,6 +78,6 @@ func testReaders(c caller) {
 	site := c.withNewBucket("-site")
 	site.open(opening{website: true})
 	site.showsReaders("everybody on the website; everybody with a CID")
-	testkit.Must(c.t, c.stored().SetKind(c.asOwner(), buckets.Private))
+	c.privatize()
 	c.showsReaders("everybody with a CID") // until its old blocks are collected
 }

@@ -2,6 +2,8 @@ package s3
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/underlay/underlay/api"
@@ -118,7 +120,20 @@ func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
-	if err := b.SetKind(r.Context(), buckets.Kind(body.Kind)); err != nil {
+	var err error
+	switch later := r.URL.Query().Get("gc-later"); {
+	case later == "" || later == "false":
+		err = b.SetKind(r.Context(), buckets.Kind(body.Kind))
+		if errors.Is(err, buckets.ErrHasObjects) {
+			err = fmt.Errorf("%w; a program that collects garbage itself sends gc-later=true", err)
+		}
+	case later == "true" && body.Kind == api.Private:
+		err = b.Privatize(r.Context())
+	default:
+		err = fault.Errorf(http.StatusBadRequest,
+			"parameter gc-later: must be true or false, and is only for the kind private")
+	}
+	if err != nil {
 		return nil, err
 	}
 	return withCopies(r.Context(), b)

@@ -50,7 +50,7 @@ type writeRace struct {
 
 func turnTo(kind Kind) func(*testing.T, context.Context, *Bucket) {
 	return func(t *testing.T, ctx context.Context, b *Bucket) {
-		testkit.Must(t, b.SetKind(ctx, kind))
+		testkit.Must(t, b.turn(ctx, kind))
 		rewriteAll(t, b)
 	}
 }
@@ -183,7 +183,7 @@ func TestRepairPrecedesTheFinish(t *testing.T) {
 	testkit.Must(t, p.Pinset().Resources.Register(s))
 	b := s.Make(t, "bucket", Settings{})
 	put(t, b, Object{Key: "missed"}, "text")
-	testkit.Must(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.turn(ctx, Private))
 	// Data of release 0.4 has no finish. The peer writes the first one by itself.
 	for _, key := range []string{kindNotes + b.Name, capability.FinishKey} {
 		testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(key)))

@@ -21,9 +21,14 @@ const (
 	ErrBadCAR    Error = "import=car needs a CAR file with one root and all its blocks"
 
 	ErrBadKind    Error = "a bucket is either private or on-ipfs"
-	ErrPrivateCAR Error = "import=car needs a bucket on IPFS, and an upload without encryption"
-	ErrNeedsIPFS  Error = "a website or a snapshot needs a bucket on IPFS, and this one is private; " +
-		`use another bucket, or publish all its objects with "underlay s3 on-ipfs"`
+	ErrPrivateCAR Error = "import=car needs a bucket on IPFS, and an upload without encryption; " +
+		`"underlay s3 on-ipfs --yes BUCKET" makes all objects of a bucket public`
+	ErrNeedsIPFS Error = "a website or a snapshot needs a bucket on IPFS, and this one is private; " +
+		`"underlay s3 on-ipfs --yes BUCKET" makes all its objects public`
+	ErrHasObjects Error = "the bucket has objects on IPFS, which the gateway would go on serving; " +
+		`an administrator makes it private with "underlay s3 private BUCKET", or in the console`
+	ErrOverwrite Error = "the object exists with other content, and this key has --no-delete; " +
+		"choose another name, or enable versioning for the bucket"
 	ErrIsWebsite Error = "the bucket is a website, which cannot have private objects; use another " +
 		`bucket, or take it down with "aws s3api delete-bucket-website"`
 	ErrBlocked Error = "the bucket's public access block restricts it, so it stays private; lift " +
@@ -41,8 +46,11 @@ func (e Error) HTTPStatus() int {
 	switch e {
 	case ErrNoBucket, ErrNoKey, ErrNoVersion, ErrNoUpload:
 		return http.StatusNotFound
-	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked, ErrChanging:
+	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked, ErrChanging,
+		ErrHasObjects:
 		return http.StatusConflict
+	case ErrOverwrite:
+		return http.StatusForbidden
 	case ErrWentPrivate: // a 503 makes clients retry the request
 		return http.StatusServiceUnavailable
 	}

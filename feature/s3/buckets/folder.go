@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -90,7 +91,13 @@ func (f *folderBuilder) put(ctx context.Context, o Object) error {
 	return f.open[len(f.open)-1].AddChild(ctx, name, file)
 }
 
-func (f *folderBuilder) putAll(ctx context.Context, b *Bucket, may Permission,
+// isHidden reports whether a website leaves out an object that a snapshot has, such as .env.
+func (o Object) isHidden() bool { return o.isOnIPFS() && isPath(o.Key) && website.IsHidden(o.Key) }
+
+// selection reports whether a folder has an object. An error ends the build of that folder.
+type selection func(Object) (bool, error)
+
+func (f *folderBuilder) putAll(ctx context.Context, b *Bucket, selects selection,
 	errorKey string) error {
 	// Add the error page before the objects, so that a folder with the same name replaces it.
 	if errorKey != "" {
@@ -109,10 +116,12 @@ func (f *folderBuilder) putAll(ctx context.Context, b *Bucket, may Permission,
 		if errorKey != "" && o.Key == errorFile {
 			continue
 		}
-		if may != nil {
-			if err := may(AccessRequest{Action: GetObject, Key: o.Key}); err != nil {
-				return err
-			}
+		selected, err := selects(o)
+		if err != nil {
+			return err
+		}
+		if !selected {
+			continue
 		}
 		if err := f.put(ctx, o); err != nil {
 			return err
@@ -121,13 +130,12 @@ func (f *folderBuilder) putAll(ctx context.Context, b *Bucket, may Permission,
 	return nil
 }
 
-// asFolder returns the store step that stores the current objects as a folder. It reads no content.
-// The permission, unless nil, must allow reading each object. errorKey is the key of the error
-// document, or empty.
-func (b *Bucket) asFolder(root *clusterapi.Cid, may Permission, errorKey string) pins.Store {
+// asFolder returns the store step that stores the selected current objects as a folder. It reads no
+// content. errorKey is the key of the error document, or empty.
+func (b *Bucket) asFolder(root *clusterapi.Cid, selects selection, errorKey string) pins.Store {
 	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]clusterapi.Cid, error) {
 		f := &folderBuilder{dag: linkingDAG{to}}
-		if err := f.putAll(ctx, b, may, errorKey); err != nil {
+		if err := f.putAll(ctx, b, selects, errorKey); err != nil {
 			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
 		}
 		if err := f.enter(ctx, ""); err != nil {
@@ -155,7 +163,10 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root clusterapi.
 		return root, cmp.Or(err, error(ErrChanging))
 	}
 	owner := authz.OwnerOf(ctx).Name
-	err = b.s.o.Pins.StoreAndClaim(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, may, ""),
+	all := func(o Object) (bool, error) {
+		return true, may(AccessRequest{Action: GetObject, Key: o.Key})
+	}
+	err = b.s.o.Pins.StoreAndClaim(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, all, ""),
 		func(ctx context.Context, _ authz.Owner) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.PinOf(owner).Defined() {

@@ -12,6 +12,8 @@ import (
 	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/gateway/website"
 )
 
 // folderUpdate changes the folder of a bucket for some keys. It reads and stores only the folders
@@ -31,7 +33,8 @@ func (u folderUpdate) root(ctx context.Context, old cid.Cid, keys []string) (ipl
 	if slices.Contains(keys, u.errorKey) {
 		keys = append(slices.Clip(keys), errorFile)
 	}
-	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !isPath(key) })
+	keys = slices.DeleteFunc(slices.Clone(keys),
+		func(key string) bool { return !isPath(key) || website.IsHidden(key) })
 	return u.folder(ctx, node, "", keys)
 }
 

@@ -65,10 +65,16 @@ func (m *siteModel) compare(when string) {
 		m.t.Fatalf("%s: the folder was built from all objects", when)
 	}
 	var want clusterapi.Cid
-	_, err := m.asFolder(&want, nil, m.errorKey)(m.ctx, pins.Write{}, m.dag)
+	var full siteBuild
+	_, err := m.asFolder(&want, full.selects, m.errorKey)(m.ctx, pins.Write{}, m.dag)
 	testkit.Must(m.t, err)
 	if m.draft.root != want {
 		m.t.Fatalf("%s: got the root %s, want %s", when, m.draft.root, want)
+	}
+	example, _ := m.Get(m.ctx, m.draft.omitted, "") // the zero Object if there is none
+	if found := m.draft.omitted; example.isHidden() != (found != "") ||
+		(found == "") != (full.omitted == "") {
+		m.t.Fatalf("%s: got the hidden object %q, want one like %q", when, found, full.omitted)
 	}
 	m.checkCount(m.t, when)
 }
@@ -84,11 +90,11 @@ func (m *siteModel) isSharded(root cid.Cid, name string) bool {
 }
 
 // Few names make files and folders collide, and folders appear and vanish. Some keys are no paths,
-// and some are long enough for links.
+// some are hidden, and some are long enough for links.
 func TestRevisedFolderEqualsFullBuild(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("é", 185)
-	names := []string{"a", "a", "a", "a-b", "b", "", "..", long, long + "x"}
+	names := []string{"a", "a", "a", "a-b", "b", "", "..", ".git", long, long + "x"}
 	for seed, versioning := range []string{"", Enabled, Suspended} {
 		t.Run("versioning="+versioning, func(t *testing.T) {
 			m := newSiteModel(t, Settings{Versioning: versioning})

@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
-// OpenStore returns the store of a real peer that is alone.
+// OpenStore returns the store of a real peer that is alone. Its new buckets are on IPFS.
 func OpenStore(t testing.TB) *Store { return storeOf(t, peertest.Start(t, nil)) }
 
 func storeOf(t testing.TB, p *peer.Peer) *Store {
@@ -25,7 +25,7 @@ func storeOf(t testing.TB, p *peer.Peer) *Store {
 	s := New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) authz.Owner { return authz.Owner{Name: id} },
 		Now: p.Now, CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
-		Documents: noReaders{}})
+		Documents: noReaders{}, DefaultKind: OnIPFS})
 	p.Replicated().Quotas.SetInterimFinder(s.InterimPins)
 	return s
 }
@@ -42,6 +42,9 @@ func (s *Store) Make(t testing.TB, name string, with Settings) *Bucket {
 	testkit.Must(t, err)
 	return b
 }
+
+// turn sets the kind of a bucket, even if it has objects.
+func (b *Bucket) turn(ctx context.Context, kind Kind) error { return b.setKind(ctx, kind, true) }
 
 func put(t testing.TB, b *Bucket, o Object, text string) Object {
 	t.Helper()

@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// Kind says how a bucket stores objects. The empty Kind means that nobody has chosen, and acts as
-// OnIPFS.
+// Kind says how a bucket stores objects. A bucket of an earlier release may have the empty Kind,
+// which means that nobody has chosen, and acts as OnIPFS.
 type Kind string
 
 // The kinds of buckets.
@@ -68,13 +68,27 @@ func checkKind(kind Kind) error {
 
 // SetKind sets the kind of the bucket. New objects get that kind at once, and the leader rewrites
 // the existing ones. Setting the same kind again makes the leader check all versions once more.
+// It returns ErrHasObjects instead of making a bucket with objects private.
 func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
+	return b.setKind(ctx, kind, false)
+}
+
+// Privatize is SetKind(Private) for a caller that collects garbage when the rewriting has ended.
+// It accepts a bucket with objects, but only from an administrator: nobody else may collect.
+func (b *Bucket) Privatize(ctx context.Context) error {
+	if err := authz.CheckOwner(ctx); err != nil {
+		return fmt.Errorf("make the bucket %s private: %w", b.Name, err)
+	}
+	return b.setKind(ctx, Private, !authz.OwnerOf(ctx).Confined)
+}
+
+func (b *Bucket) setKind(ctx context.Context, kind Kind, collects bool) error {
 	if kind == "" {
 		return ErrBadKind
 	}
 	authz.Describe(ctx, "make the bucket %s %s", b.Name, kind)
 	var repeats bool
-	err := b.Change(ctx, func(s *Settings) error {
+	err := b.changeSettings(ctx, collects, func(s *Settings) error {
 		repeats, s.Kind = s.Kind == kind, kind
 		return nil
 	})
@@ -143,9 +157,10 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 }
 
 // applyKind refuses changed settings that conflict with the bucket's kind, and updates
-// Settings.HadPrivate and Settings.KindChanged. If the kind has changed, it returns the operation
-// that schedules a rewrite pass.
-func (b *Bucket) applyKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
+// Settings.HadPrivate and Settings.KindChanged. If the kind has changed, it returns the operations
+// for that, which schedule a rewrite pass.
+func (b *Bucket) applyKind(ctx context.Context, before Settings, collects bool) ([]pinset.Op,
+	error) {
 	switch {
 	case b.Restricted && !b.IsPrivate():
 		return nil, ErrBlocked
@@ -162,7 +177,27 @@ func (b *Bucket) applyKind(ctx context.Context, before Settings) ([]pinset.Op, e
 		return nil, nil
 	}
 	b.KindChanged = b.s.o.Now().UTC()
-	return []pinset.Op{b.note(kindNotes)}, nil
+	if collects || !b.IsPrivate() {
+		return []pinset.Op{b.note(kindNotes)}, nil
+	}
+	ops, err := b.requireNoContent(ctx)
+	return append(ops, b.note(kindNotes)), err
+}
+
+// requireNoContent returns ErrHasObjects if the bucket has an object or a part of an upload.
+// Otherwise it returns operations that make a commit fail if one is added meanwhile.
+func (b *Bucket) requireNoContent(ctx context.Context) ([]pinset.Op, error) {
+	ops, err := b.requireNoObject(ctx)
+	if err != nil && !errors.Is(err, ErrNotEmpty) {
+		return nil, err
+	}
+	prefix := b.keyPrefix(partRecords)
+	parts, partsErr := b.s.o.State.ValuesBetween(consensus.WithStale(ctx), prefix,
+		prefix+endOfPrefix, 1)
+	if err != nil || len(parts) > 0 {
+		return nil, fmt.Errorf("%s: %w", b.Name, ErrHasObjects)
+	}
+	return append(ops, pinset.RequirePrefixOp(prefix, nil)), partsErr
 }
 
 // isBlank reports whether the bucket has no records besides its settings.

@@ -140,6 +140,9 @@ func (s *Store) cleanUp(ctx context.Context) (more bool, err error) {
 	for from := all; ; {
 		next, err := s.o.State.ValuesBetween(ctx, from, all+endOfPrefix, 1)
 		if err != nil || len(next) == 0 {
+			if err == nil && failure == nil {
+				s.checkedSites.Store(true)
+			}
 			return false, errors.Join(failure, err)
 		}
 		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
@@ -166,8 +169,18 @@ func (b *Bucket) cleanUp(ctx context.Context) error {
 			return err
 		}
 	}
-	if now.Site.Problem == "" {
-		return nil
+	if outdated, err := now.hasOutdatedSite(ctx); !outdated || err != nil {
+		return err
 	}
 	return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
+}
+
+// hasOutdatedSite reports whether the bucket's website must be published again. Releases before 0.9
+// published hidden objects, so a peer looks for those in its first cleanup.
+func (b *Bucket) hasOutdatedSite(ctx context.Context) (bool, error) {
+	if b.Site.Problem != "" || !b.Site.On || b.Site.Omitted != "" || b.s.checkedSites.Load() {
+		return b.Site.Problem != "", nil
+	}
+	hidden, err := b.firstHidden(ctx)
+	return hidden != "", err
 }

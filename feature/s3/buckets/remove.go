@@ -49,6 +49,11 @@ func (b *Bucket) requireEmpty(ctx context.Context) ([]pinset.Op, error) {
 		return nil, err
 	}
 	b.Settings, b.revision = now.Settings, now.revision
+	return b.requireNoObject(ctx)
+}
+
+// requireNoObject is requireEmpty without the refresh.
+func (b *Bucket) requireNoObject(ctx context.Context) ([]pinset.Op, error) {
 	// Refuse a bucket with objects now, so that listing its leftover links reads few records.
 	if err := b.checkEmpty(ctx); err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func TestRewriteKeepsContentAndQuota(t *testing.T) {
 	for key := range strings.FieldsSeq("a1 a2 a3 b1") {
 		put(t, b, Object{Key: key}, strings.Repeat(key[:1], 1000))
 	}
-	testkit.Must(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.turn(ctx, Private))
 
 	was := allVersions(t, b)[3]
 	key, err := s.newKey()
@@ -57,7 +57,7 @@ func TestMissedVersions(t *testing.T) {
 	} {
 		b := s.Make(t, name, Settings{})
 		put(t, b, Object{Key: "a"}, name)
-		testkit.Must(t, b.SetKind(ctx, Private))
+		testkit.Must(t, b.turn(ctx, Private))
 		testkit.Must(t, b.s.commitOne(ctx, pinset.DelValueOp(kindNotes+name)))
 		testkit.Must(t, find())
 		if rewriteAll(t, b); !allVersions(t, b)[0].IsPrivate() {
@@ -72,7 +72,7 @@ func TestLongUploadStops(t *testing.T) {
 	ctx := authz.AsOperator(t.Context())
 	early := OpenStore(t).Make(t, "long", Settings{})
 	b := *early
-	testkit.Must(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.turn(ctx, Private))
 	content := bytes.NewReader(make([]byte, 256<<20))
 	_, err := early.Put(ctx, Object{Key: "a"}, FromReader(content), nil)
 	if !errors.Is(err, ErrWentPrivate) || content.Len() == 0 {
@@ -85,7 +85,7 @@ func TestRewriteOfABadCAR(t *testing.T) {
 	t.Parallel()
 	b := OpenStore(t).Make(t, "car", Settings{Kind: Private})
 	put(t, b, Object{Key: "a", Meta: map[string]string{"import": "car"}}, "no CAR file")
-	testkit.Must(t, b.SetKind(authz.AsOperator(t.Context()), OnIPFS))
+	testkit.Must(t, b.turn(authz.AsOperator(t.Context()), OnIPFS))
 	if rewriteAll(t, b); allVersions(t, b)[0].IsPrivate() {
 		t.Error("the object is still private")
 	}
@@ -97,10 +97,10 @@ func TestLateWorker(t *testing.T) {
 	ctx := authz.AsOperator(t.Context())
 	b := OpenStore(t).Make(t, "late", Settings{Kind: Private})
 	kept, gone := put(t, b, Object{Key: "kept"}, "kept"), put(t, b, Object{Key: "gone"}, "gone")
-	testkit.Must(t, errors.Join(b.SetKind(ctx, OnIPFS), b.Delete(ctx, &Deletion{Key: "gone"})))
+	testkit.Must(t, errors.Join(b.turn(ctx, OnIPFS), b.Delete(ctx, &Deletion{Key: "gone"})))
 	worker := *b
 	testkit.Must(t, worker.rewriteVersion(ctx, gone))
-	testkit.Must(t, errors.Join(b.SetKind(ctx, Private), worker.rewriteVersion(ctx, kept)))
+	testkit.Must(t, errors.Join(b.turn(ctx, Private), worker.rewriteVersion(ctx, kept)))
 	if left, err := b.replacements().All(ctx); len(left) > 0 || err != nil {
 		t.Errorf("got the plaintext %+v, %v", left, err)
 	}
@@ -126,7 +126,7 @@ func TestRestoreOfAnotherKind(t *testing.T) {
 	}
 	for _, kind := range []Kind{Private, OnIPFS} {
 		before := saved()
-		testkit.Must(t, b.SetKind(ctx, kind))
+		testkit.Must(t, b.turn(ctx, kind))
 		during := saved()
 		if !restores(during) {
 			t.Errorf("%s: a backup of the running change is refused", kind)

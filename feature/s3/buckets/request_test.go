@@ -36,7 +36,7 @@ func TestRequestsShareTheDecodedBucket(t *testing.T) {
 	if decoded != 1 || len(b.Documents) != 0 {
 		t.Errorf("decoded the record %d times, and got %v; want once, and none", decoded, b.Documents)
 	}
-	testkit.Must(t, made.SetKind(ctx, Private))
+	testkit.Must(t, made.turn(ctx, Private))
 	b, err = s.ForRequest(ctx, made.Name)
 	testkit.Must(t, err)
 	if !b.IsPrivate() {

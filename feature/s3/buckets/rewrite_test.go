@@ -89,13 +89,13 @@ func TestRewriteModel(t *testing.T) {
 				testkit.Must(t, b.Delete(ctx, &Deletion{Key: o.Key, Version: o.ID}))
 				delete(written, o.ID)
 			case n == 7:
-				testkit.Must(t, b.SetKind(ctx, []Kind{Private, OnIPFS}[random.IntN(2)]))
+				testkit.Must(t, b.turn(ctx, []Kind{Private, OnIPFS}[random.IntN(2)]))
 			default:
 				rewriteStep(t, b)
 			}
 		}
 		for _, kind := range []Kind{cmp.Or(b.Kind, OnIPFS), Private, OnIPFS} {
-			testkit.Must(t, b.SetKind(ctx, kind))
+			testkit.Must(t, b.turn(ctx, kind))
 			rewriteAll(t, b)
 			checkRewritten(t, b, written)
 		}
@@ -132,7 +132,7 @@ func TestWritesBehindThePass(t *testing.T) {
 		put(t, b, Object{Key: key, Type: key}, key)
 	}
 	early := *b
-	testkit.Must(t, b.SetKind(ctx, OnIPFS))
+	testkit.Must(t, b.turn(ctx, OnIPFS))
 	rewriteStep(t, b)
 	if p, err := b.KindProgress(ctx); err != nil || p == nil || p.DoneVersions != 1 ||
 		p.Versions != 3 {
@@ -169,7 +169,7 @@ func TestUploadsWhileGoingPrivate(t *testing.T) {
 		testkit.Must(t, errors.Join(err, addPart(early, i, "before ")))
 	}
 	b := *early
-	testkit.Must(t, b.SetKind(ctx, Private))
+	testkit.Must(t, b.turn(ctx, Private))
 	_, err := early.Put(ctx, Object{Key: "late"}, FromReader(strings.NewReader("late")), nil)
 	_, unjoined := early.Complete(ctx, uploads[0], parts[0], nil)
 	for _, err := range []error{err, unjoined, addPart(early, 0, "late")} {
@@ -208,7 +208,7 @@ func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 		key, o.SealedKey = o.SealedKey, "AAAA"
 		return nil
 	}))
-	testkit.Must(t, b.SetKind(ctx, OnIPFS))
+	testkit.Must(t, b.turn(ctx, OnIPFS))
 	rewriteStep(t, b)
 	if err := b.rewriteSome(ctx); !errors.Is(err, errRetryLater) {
 		t.Fatalf("got %v, want a later retry", err)
@@ -221,7 +221,7 @@ func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 		t.Errorf("got %+v, want only the first one private", all)
 	}
 	testkit.Must(t, b.Edit(ctx, "a", "", func(o *Object) error { o.SealedKey = key; return nil }))
-	testkit.Must(t, b.SetKind(ctx, OnIPFS))
+	testkit.Must(t, b.turn(ctx, OnIPFS))
 	if p, err := b.KindProgress(ctx); err != nil || p.Problem != "" {
 		t.Errorf("got the progress %+v, %v, want a new attempt", p, err)
 	}
@@ -236,7 +236,7 @@ func TestEarlierReleasesKeepOut(t *testing.T) {
 	t.Parallel()
 	ctx, s := authz.AsOperator(t.Context()), OpenStore(t)
 	for name, use := range map[string]func(b *Bucket) error{
-		"kind": func(b *Bucket) error { return b.SetKind(ctx, Private) },
+		"kind": func(b *Bucket) error { return b.turn(ctx, Private) },
 		"object": func(b *Bucket) error {
 			_, err := b.Put(ctx, Object{Key: "a", StaysPrivate: true}, FromReader(bytes.NewReader(nil)), nil)
 			return err

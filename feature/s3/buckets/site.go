@@ -22,6 +22,7 @@ type Site struct {
 	On      bool   `json:"on,omitempty"`      // the name follows the bucket
 	IPNS    string `json:"ipns,omitempty"`    // finds the name even if it was renamed
 	Problem string `json:"problem,omitempty"` // why the last change was not published
+	Omitted string `json:"omitted,omitempty"` // the key of one of the hidden objects
 }
 
 // Website returns the name that the bucket was published under.
@@ -55,7 +56,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	}
 	authz.Describe(ctx, "publish the bucket %s", b.Name)
 	err = b.Change(ctx, func(s *Settings) error {
-		s.Site = Site{On: true, IPNS: name.IPNS}
+		s.Site = Site{On: true, IPNS: name.IPNS, Omitted: s.Site.Omitted}
 		if config != "" {
 			s.Documents[SiteConfig] = config
 		}
@@ -115,9 +116,9 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	})
 }
 
-// publish builds a folder of the objects, and makes it the current version of the given name. It
-// refuses a name that is being served but is not yet the bucket's website, unless it already shows
-// that folder, as it may after an interrupted request.
+// publish builds a folder of the objects that are not hidden, and makes it the current version of
+// the given name. It refuses a name that is being served but is not yet the bucket's website,
+// unless it already shows that folder, as it may after an interrupted request.
 //
 // Building the folder takes time. If the name is taken down meanwhile, it stays down.
 func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api.Name, error) {
@@ -128,7 +129,7 @@ func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api
 		return api.Name{}, err
 	}
 	defer release()
-	root := d.root
+	root, omitted := d.root, d.omitted
 	b.s.builds.put(b.ID, d)
 	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
 	if foreign && as.Current().Cid != root.String() {
@@ -150,7 +151,10 @@ func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api
 	if err != nil {
 		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
 	}
-	return name, nil
+	if omitted == b.Site.Omitted {
+		return name, nil
+	}
+	return name, b.setSite(authz.AsSideEffect(ctx), func(s *Site) { s.Omitted = omitted })
 }
 
 // Unpublish takes the bucket's website down. The published name keeps its versions.
@@ -159,7 +163,7 @@ func (b *Bucket) Unpublish(ctx context.Context) error {
 		return err
 	}
 	authz.Describe(ctx, "stop publishing the bucket %s", b.Name)
-	return b.setSite(ctx, func(s *Site) { s.On, s.Problem = false, "" })
+	return b.setSite(ctx, func(s *Site) { *s = Site{IPNS: s.IPNS} })
 }
 
 func (b *Bucket) takeDown(ctx context.Context) error {

@@ -68,6 +68,52 @@ func TestWebsite(t *testing.T) {
 	testkit.Must(t, rival.Unpublish(ctx))
 }
 
+// A website leaves out the files that "underlay publish" leaves out. A snapshot keeps them.
+func TestWebsiteOmitsHiddenObjects(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
+	snapshot := func(b *Bucket) string {
+		root, err := b.Snapshot(ctx, func(AccessRequest) error { return nil })
+		testkit.Must(t, err)
+		return root.String()
+	}
+	b, visible := s.Make(t, "site", Settings{}), s.Make(t, "visible", Settings{})
+	expect := func(omitted string) {
+		t.Helper()
+		name, err := b.Website(ctx)
+		testkit.Must(t, err)
+		if name.Current().Cid != snapshot(visible) || b.ToAPI().Omitted != omitted {
+			t.Errorf("got %s without %q, want the visible objects without %q", name.Current().Cid,
+				b.ToAPI().Omitted, omitted)
+		}
+	}
+	for _, key := range []string{"index.html", ".well-known/security.txt"} {
+		put(t, b, Object{Key: key}, key)
+		put(t, visible, Object{Key: key}, key)
+	}
+	put(t, b, Object{Key: ".env"}, "a secret")
+	testkit.Must(t, b.Publish(ctx))
+	expect(".env")
+	put(t, b, Object{Key: "app/.git/config"}, "another secret")
+	testkit.Must(t, errors.Join(b.Delete(ctx, &Deletion{Key: ".env"}), b.republish(ctx)))
+	expect("app/.git/config")
+
+	// An earlier release has published all objects.
+	_, err := s.o.Sites.Change(ctx, "site", api.NameRequest{Cid: snapshot(b)})
+	testkit.Must(t, errors.Join(err, b.setSite(ctx, func(s *Site) { s.Omitted = "" }),
+		s.commitOne(ctx, pinset.DelValueOp(siteNotes+b.Name))))
+	if snapshot(b) == snapshot(visible) {
+		t.Error("the snapshot lacks the hidden object")
+	}
+	_, err = s.cleanUp(ctx)
+	testkit.Must(t, err)
+	if _, err := s.o.State.Value(ctx, siteNotes+b.Name); err != nil {
+		t.Errorf("the cleanup has left no note for the website: %v", err)
+	}
+	testkit.Must(t, b.republish(ctx))
+	expect("app/.git/config")
+}
+
 // The leader has found the name up, and builds the next version. A takedown meanwhile must last.
 func TestTakedownOutlastsARunningUpdate(t *testing.T) {
 	t.Parallel()

@@ -11,6 +11,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -23,6 +24,7 @@ type siteBuild struct {
 	root     clusterapi.Cid // the folder's CID; undefined before the first build
 	changes  *pinset.Watch
 	errorKey string // the key of the error document when the folder was built
+	omitted  string // the key of one hidden object; empty if there is none
 }
 
 // buildCache keeps the website builds between publications, by the ID of their bucket.
@@ -79,8 +81,11 @@ func (b *Bucket) update(d *siteBuild, shown, errorKey string) pins.Store {
 		if !known || d.root.String() != shown || d.errorKey != errorKey {
 			d.discard()
 			d.changes = b.s.o.State.WatchValues(b.keyPrefix(""))
-			d.errorKey = errorKey
-			return b.asFolder(&d.root, nil, errorKey)(ctx, w, to)
+			d.errorKey, d.omitted = errorKey, ""
+			return b.asFolder(&d.root, d.selects, errorKey)(ctx, w, to)
+		}
+		if err := b.updateOmitted(ctx, d, keys); err != nil {
+			return nil, fmt.Errorf("look for hidden objects in bucket %s: %w", b.Name, err)
 		}
 		node, err := folderUpdate{b, linkingDAG{to}, errorKey}.root(ctx, d.root.Cid, keys)
 		if err != nil {
@@ -89,6 +94,45 @@ func (b *Bucket) update(d *siteBuild, shown, errorKey string) pins.Store {
 		d.root = clusterapi.NewCid(node.Cid())
 		return []clusterapi.Cid{d.root}, nil
 	}
+}
+
+// selects is the selection of a website. It remembers the first hidden object.
+func (b *siteBuild) selects(o Object) (bool, error) {
+	if b.omitted == "" && o.isHidden() {
+		b.omitted = o.Key
+	}
+	return !o.isHidden(), nil
+}
+
+// updateOmitted updates a build's example of a hidden object after some keys have changed. It reads
+// all objects only if that example is gone.
+func (b *Bucket) updateOmitted(ctx context.Context, d *siteBuild, keys []string) error {
+	for _, key := range keys {
+		if key != d.omitted && (d.omitted != "" || !website.IsHidden(key)) {
+			continue
+		}
+		o, err := b.head(ctx, key)
+		switch {
+		case err != nil:
+			return err
+		case o.isHidden():
+			d.omitted = key
+		case key == d.omitted:
+			d.omitted, err = b.firstHidden(ctx)
+			return err
+		}
+	}
+	return nil
+}
+
+// firstHidden returns the first key that a website leaves out, or "".
+func (b *Bucket) firstHidden(ctx context.Context) (string, error) {
+	for o, err := range b.Current(ctx) {
+		if err != nil || o.isHidden() {
+			return o.Key, err
+		}
+	}
+	return "", nil
 }
 
 // changedKeys returns and forgets the object keys that may have changed since the website's last

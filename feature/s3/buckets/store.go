@@ -44,7 +44,7 @@ type Options struct {
 	// content.
 	CheckCopies func(context.Context, replication.Copies) error
 	Sealer      Sealer
-	DefaultKind Kind // the kind of a bucket created without one; may be empty
+	DefaultKind Kind // the kind of a bucket created without one; empty: Private
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
@@ -63,6 +63,7 @@ type Store struct {
 	preparing    singleflight.Group // merges concurrent calls of prepareReplacement
 	lastDecoded  atomic.Pointer[decodedBucket]
 	wideReaders  *semaphore.Weighted
+	checkedSites atomic.Bool // true once a cleanup has checked all websites for hidden objects
 }
 
 // New returns the store.
@@ -118,6 +119,8 @@ type DefaultRetention struct {
 type Bucket struct {
 	Settings
 	Name string
+	// KeepsObjects makes Put and Complete return ErrOverwrite instead of destroying other bytes.
+	KeepsObjects bool
 
 	s        *Store
 	revision uint64
@@ -206,7 +209,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 			return err
 		}
 	}
-	with.Kind = cmp.Or(with.Kind, s.o.DefaultKind)
+	with.Kind = cmp.Or(with.Kind, s.o.DefaultKind, Private)
 	if err := checkKind(with.Kind); err != nil {
 		return err
 	}
@@ -249,8 +252,16 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 }
 
 // Change changes the settings. edit may be called several times. After a change of the kind the
-// leader rewrites the objects, see [Bucket.KindProgress].
+// leader rewrites the objects, see [Bucket.KindProgress]. It returns ErrHasObjects if edit would
+// make a bucket with objects private.
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
+	return b.changeSettings(ctx, false, edit)
+}
+
+// changeSettings is Change. If collects is true, the caller collects garbage after the rewriting,
+// so a bucket with objects may become private.
+func (b *Bucket) changeSettings(ctx context.Context, collects bool,
+	edit func(*Settings) error) error {
 	var now *Bucket
 	var kindChanged bool
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
@@ -264,7 +275,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		if err := edit(&now.Settings); err != nil {
 			return nil, err
 		}
-		ops, err := now.applyKind(ctx, before)
+		ops, err := now.applyKind(ctx, before, collects)
 		if err != nil {
 			return nil, err
 		}
@@ -336,6 +347,7 @@ func (b *Bucket) ToAPI() api.Bucket {
 		Kind: string(cmp.Or(b.Kind, OnIPFS)), Unchosen: b.Kind == ""}
 	if b.Site.On {
 		shown.Website, shown.Problem = b.Site.IPNS, b.Site.Problem
+		shown.Omitted = b.Site.Omitted
 	}
 	return shown
 }

@@ -34,7 +34,8 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 	if err := b.precheck(ctx, o.Key, when); err != nil {
 		return o, err
 	}
-	store := b.storeStep(from, key, &o.Content, o.isCAR())
+	overwrite := overwriteCheck{o: &o}
+	store := overwrite.after(b.storeStep(from, key, &o.Content, o.isCAR()), b)
 	err = b.commit(b.auditObject(ctx, "put", o.Key), store, func(ctx context.Context, c *change) error {
 		if err := c.checkNotExposed(o.Content); err != nil {
 			return err
@@ -45,6 +46,11 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 		head, err := b.headIf(ctx, o.Key, when)
 		if err != nil {
 			return err
+		}
+		if b.KeepsObjects {
+			if err := overwrite.check(ctx, c.Bucket, head); err != nil {
+				return err
+			}
 		}
 		stored, err = c.push(ctx, head, withoutEchoedCID(o, head))
 		return err
@@ -129,17 +135,23 @@ func (c *change) push(ctx context.Context, head, o Object) (Object, error) {
 
 // discardNull releases the version of a key whose ID is Null, if there is one.
 func (c *change) discardNull(ctx context.Context, key string, head Object) error {
-	if head.ID == "" {
-		return c.discard(ctx, head)
-	}
-	if head.NullStamp == 0 {
-		return nil
-	}
-	null, err := c.read(ctx, key, c.earlierAt(key, head.NullStamp))
+	null, err := c.nullVersion(ctx, key, head)
 	if err != nil {
 		return err
 	}
 	return c.discard(ctx, null)
+}
+
+// nullVersion returns the version of a key whose ID is Null, or the zero Object. A write replaces
+// that version, unless versioning is enabled.
+func (b *Bucket) nullVersion(ctx context.Context, key string, head Object) (Object, error) {
+	switch {
+	case head.ID == "":
+		return head, nil
+	case head.NullStamp == 0:
+		return Object{}, nil
+	}
+	return b.read(ctx, key, b.earlierAt(key, head.NullStamp))
 }
 
 // discard releases the content of a version, and deletes its records. But the caller replaces

@@ -3,15 +3,10 @@ package s3cli
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
@@ -34,7 +29,8 @@ func addKeyFlags(cmd *cobra.Command) *keyFlags {
 		"a CID can read the object")
 	f.set.BoolVar(&f.objectsOnly, "objects-only", false, "forbid creating, changing and deleting "+
 		"buckets, and lifting locks")
-	f.set.BoolVar(&f.noDelete, "no-delete", false, "like --objects-only, and forbid deleting objects")
+	f.set.BoolVar(&f.noDelete, "no-delete", false, "like --objects-only, and forbid deleting or "+
+		"overwriting objects")
 	return f
 }
 
@@ -109,53 +105,11 @@ func limitOfKey(key client.Grant) string {
 	return "-"
 }
 
-// promptKind asks the user which kind of buckets an S3 key should create. Without a terminal it
-// returns "".
-func promptKind(s *cli.Session) (kind string, err error) {
-	in, ok := s.Terminal()
-	if !ok {
-		return "", nil
-	}
-	before, err := term.MakeRaw(int(in.Fd())) // in raw mode Ctrl-C ends the input
-	if err != nil {
-		return "", fmt.Errorf("prepare the terminal: %w; use --private or --on-ipfs", err)
-	}
-	defer func() { err = errors.Join(err, term.Restore(int(in.Fd()), before)) }()
-	return readKind(struct {
-		io.Reader
-		io.Writer
-	}{in, s.Stderr})
-}
-
-// readKind prompts for the kind of new buckets until it gets a valid answer.
-func readKind(raw io.ReadWriter) (string, error) {
-	t := term.NewTerminal(raw, "Should the new buckets of this key be private? [Y/n] ")
-	fmt.Fprint(t, "A private bucket is encrypted. Reading it needs a key or a link.\n"+
-		"A bucket on IPFS can be a website. Everybody who learns a CID can read it.\n")
-	for {
-		answer, err := t.ReadLine()
-		if err != nil {
-			fmt.Fprint(raw, "\r\n")
-			return "", cli.Usagef("no key was created; answer the question, or use --private or --on-ipfs")
-		}
-		switch strings.ToLower(strings.TrimSpace(answer)) {
-		case "", "y", "yes":
-			return api.Private, nil
-		case "n", "no":
-			return api.OnIPFS, nil
-		}
-	}
-}
-
-// noteKind warns if a new key's objects may get another kind than the user expects. existing is the
-// bucket that the key is limited to, or zero if there is no such bucket.
+// noteKind warns if a new key asks for another kind than its bucket has. existing is the bucket
+// that the key is limited to, or zero if there is no such bucket.
 func noteKind(s *cli.Session, key api.S3Key, existing api.Bucket) {
-	switch {
-	case existing.Name != "" && key.Kind != "" && key.Kind != existing.Kind:
+	if existing.Name != "" && key.Kind != "" && key.Kind != existing.Kind {
 		s.Warn("the bucket %s exists, and keeps its kind; \"underlay s3 %s %[1]s\" changes it",
 			existing.Name, key.Kind)
-	case existing.Name == "" && key.CreatesBuckets() && key.Kind+key.DefaultKind == "":
-		s.Warn("the new buckets of this key are on IPFS, where everybody who learns a CID can read "+
-			"the object. Choose with \"underlay s3 key update %s --private\" or --on-ipfs", key.ID)
 	}
 }

@@ -11,23 +11,16 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// A key that may create buckets gets a warning if nothing decides their kind. Standard output has
-// only the variables.
+// A key gets a warning if its flags do not fit its bucket. Standard output has only the variables.
 func TestKindOfNewKey(t *testing.T) {
-	const unchosen = "key update KEY --private"
-	for _, c := range []struct{ flags, setting, kind, warning string }{
-		{"", "", "", unchosen},
-		{"--scope=admin", "", "", unchosen},
-		{"--bucket=later --for=kim", "", "", unchosen},
-		{"", api.OnIPFS, "", ""},
-		{"--private", "", api.Private, ""},
-		{"--on-ipfs", api.Private, api.OnIPFS, ""},
-		{"--read-only", "", "", ""},
-		{"--scope=pin", "", "", ""},
-		{"--objects-only", "", "", ""},
-		{"--bucket=photos", "", "", ""},
-		{"--bucket=photos --private", "", api.Private, "underlay s3 private photos"},
-		{"--bucket=later --objects-only", "", "", "cannot create it"},
+	for _, c := range []struct{ flags, kind, warning string }{
+		{"", "", ""},
+		{"--bucket=later --for=kim", "", ""},
+		{"--private", api.Private, ""},
+		{"--on-ipfs", api.OnIPFS, ""},
+		{"--bucket=photos", "", ""},
+		{"--bucket=photos --private", api.Private, "underlay s3 private photos"},
+		{"--bucket=later --objects-only", "", "cannot create it"},
 	} {
 		var asked api.S3KeyRequest
 		stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
@@ -38,7 +31,7 @@ func TestKindOfNewKey(t *testing.T) {
 			if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
 				t.Error(err)
 			}
-			_ = json.NewEncoder(w).Encode(api.S3Key{Endpoint: "http://s3", DefaultKind: c.setting,
+			_ = json.NewEncoder(w).Encode(api.S3Key{Endpoint: "http://s3",
 				Grant: api.Grant{ID: "KEY", Account: "kim", Scopes: asked.Scopes, Kind: asked.Kind,
 					Bucket: asked.Bucket, ObjectsOnly: asked.ObjectsOnly != nil}})
 		}, strings.Fields("s3 key create -q "+c.flags)...)
@@ -69,16 +62,12 @@ func TestKeyUpdate(t *testing.T) {
 	}
 }
 
-// Enter chooses private. Ctrl-C and Ctrl-D choose nothing.
-func TestPromptForKind(t *testing.T) {
-	for typed, want := range map[string]string{"\r": api.Private, "Yes\r": api.Private,
-		"what\rn\r": api.OnIPFS, "\x03": "", "\x04": ""} {
-		got, err := readKind(struct {
-			io.Reader
-			io.Writer
-		}{strings.NewReader(typed), io.Discard})
-		if got != want || (err == nil) != (want != "") {
-			t.Errorf("%q: got %q, %v, want %q", typed, got, err, want)
-		}
+// A change that would collect no garbage needs --no-gc, and sends nothing without it.
+func TestPrivateWithoutWaiting(t *testing.T) {
+	_, stderr, code := command(t, func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("got the request %s", r.URL)
+	}, "s3", "private", "--wait=false", "photos")
+	if code == 0 || !strings.Contains(stderr, "--no-gc") {
+		t.Errorf("exit code %d, %q, want a refusal that names --no-gc", code, stderr)
 	}
 }

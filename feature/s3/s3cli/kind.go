@@ -27,12 +27,17 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 		Short: "Make a bucket private, and encrypt its objects",
 		Long: "Make a bucket private. New objects are encrypted at once, and the cluster rewrites the " +
 			"others, even if this command ends. Their CIDs go away. Then the command collects garbage, " +
-			"because the gateway serves the old blocks until then. But " + stillPublicWarning + ".",
+			"because the gateway serves the old blocks until then. A bucket with objects therefore " +
+			"needs an administrator. But " + stillPublicWarning + ".",
 	}
 	wait := addRewriteWait(cmd)
 	keep := cmd.Flags().Bool("no-gc", false, "do not collect garbage afterwards")
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		b, err := s.API.SetBucketKind(ctx, cli.BucketName(args[0]), api.Private)
+		if !*wait && !*keep {
+			return cli.Usagef("--wait=false collects no garbage, so %s; confirm with --no-gc",
+				oldBlocksWarning)
+		}
+		b, err := s.API.PrivatizeBucket(ctx, cli.BucketName(args[0]))
 		if err != nil {
 			return err
 		}
@@ -152,7 +157,7 @@ func awaitKind(ctx context.Context, s *cli.Session, b api.Bucket) (api.Bucket, e
 }
 
 // removeOldBlocks collects garbage on all peers, to delete a bucket's unencrypted blocks. It only
-// warns if skip is set, or if the caller has no permission.
+// warns if skip is set.
 func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 	const until = "all objects are encrypted, but " + oldBlocksWarning
 	if skip {
@@ -161,10 +166,6 @@ func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 	}
 	s.Progress.Show("collecting garbage", 0, 0, "")
 	done, err := s.API.CollectGarbage(ctx, false)
-	if cli.IsStatus(err, http.StatusForbidden) {
-		s.Warn(until)
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", until, err)
 	}

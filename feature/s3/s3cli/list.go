@@ -66,6 +66,10 @@ func warnOfBucket(s *cli.Session, b api.Bucket) {
 	for _, fault := range b.Faults {
 		s.Warn("bucket %s: %s", b.Name, cli.Printable(fault))
 	}
+	if b.Omitted != "" {
+		s.Note("bucket %s: its website leaves out hidden objects, such as %s", b.Name,
+			cli.Printable(b.Omitted))
+	}
 	if c := b.Changing; c != nil && c.Problem != "" {
 		s.Warn("bucket %s: cannot rewrite %s", b.Name, cli.Printable(c.Problem))
 	}

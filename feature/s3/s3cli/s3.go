@@ -68,10 +68,11 @@ func s3KeyCommand(g *cli.Globals) *cobra.Command {
 		Long: "Create a key, and print the settings for aws, rclone and restic. The secret is not " +
 			"shown again. The key acts for your account, for the owner of --bucket, or for the account " +
 			"of --for. All keys of an account have the same buckets, so a new one replaces a lost one. " +
-			"Without --private or --on-ipfs, a terminal is asked; elsewhere the setting s3.buckets " +
-			"decides. --quiet prints only the variables.",
-		Example: "  eval \"$(underlay s3 key create --private -q)\"\n" +
-			"  underlay s3 key create --private --for backups --max-bytes 2TB\n" +
+			"Its new buckets are private, unless --on-ipfs or the setting s3.buckets says otherwise. " +
+			"--quiet prints only the variables.",
+		Example: "  eval \"$(underlay s3 key create -q)\"\n" +
+			"  underlay s3 key create --for backups --max-bytes 2TB\n" +
+			"  underlay s3 key create --on-ipfs --for websites\n" +
 			"  underlay s3 key create --bucket uploads --no-delete shop\n" +
 			"  underlay s3 key create --bucket photos --read-only viewer\n" +
 			"  underlay s3 key create --import OLDACCESSKEY < secret.txt",
@@ -113,12 +114,6 @@ func createS3Key(ctx context.Context, s *cli.Session, r api.S3KeyRequest,
 		return err
 	}
 	r.For = cmp.Or(r.For, existing.Account)
-	if createsBuckets && existing.Name == "" && r.Kind == "" {
-		r.Kind, err = promptKind(s)
-		if err != nil {
-			return err
-		}
-	}
 	key, err := s.API.CreateS3Key(ctx, r)
 	if err != nil {
 		return err

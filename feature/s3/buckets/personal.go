@@ -1,0 +1,41 @@
+package buckets
+
+import (
+	"crypto/rand"
+	"strings"
+)
+
+// The console keeps the files that a user stores for "Only me" in a personal bucket.
+
+const (
+	// PersonalPrefix begins the names of personal buckets.
+	PersonalPrefix = "private-files-"
+	// personalSuffix is the number of random characters that follow PersonalPrefix.
+	personalSuffix = 6
+)
+
+// NewPersonalName returns a random name for a personal bucket.
+func NewPersonalName() string {
+	return PersonalPrefix + strings.ToLower(rand.Text()[:personalSuffix])
+}
+
+// TakesPersonalFiles reports whether the console may store a user's private uploads in the bucket.
+// A policy or any other document rules that out, because others may be allowed to read the bucket.
+func (b *Bucket) TakesPersonalFiles() bool {
+	if !strings.HasPrefix(b.Name, PersonalPrefix) || !b.IsPrivate() {
+		return false
+	}
+	for _, document := range b.Documents {
+		if document != "" {
+			return false
+		}
+	}
+	return true
+}
+
+// IsPersonal reports whether the bucket may have private uploads of the console. A bucket that the
+// console has named stays personal when it gets a document, such as a tag.
+func (b *Bucket) IsPersonal() bool {
+	suffix, named := strings.CutPrefix(b.Name, PersonalPrefix)
+	return named && b.IsPrivate() && (len(suffix) == personalSuffix || b.TakesPersonalFiles())
+}
