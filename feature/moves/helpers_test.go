@@ -58,7 +58,7 @@ func newIdleRigOn(t *testing.T, p *peer.Peer) *rig {
 	r.sites, err = sites.Open(r.peer, sites.Options{Account: accounts.OwnerNamed, Logger: logger})
 	testkit.Must(t, err)
 	r.s3, err = s3.Open(r.peer, s3.Options{Accounts: r.accounts, Sites: r.sites, Listens: true,
-		Region: "us-east-1", Logger: logger})
+		Region: "us-east-1", Logger: logger, DefaultKind: api.OnIPFS})
 	testkit.Must(t, err)
 	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3,
 		ReviewKubo: config.ReviewKubo})

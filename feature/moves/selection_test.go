@@ -56,7 +56,8 @@ func (r *rig) addName(ctx context.Context, t *testing.T, label string) string {
 }
 
 func (r *rig) addBucket(ctx context.Context, t *testing.T, name string) *buckets.Bucket {
-	testkit.Must(t, r.s3.Buckets().Create(ctx, name, buckets.Settings{Versioning: buckets.Enabled}))
+	testkit.Must(t, r.s3.Buckets().Create(ctx, name,
+		buckets.Settings{Kind: buckets.OnIPFS, Versioning: buckets.Enabled}))
 	b, err := r.s3.Buckets().Bucket(ctx, name)
 	testkit.Must(t, err)
 	return b

@@ -54,7 +54,7 @@ func (t *fixture) newAccount(prefix string) account {
 		api.GrantRequest{Name: name, Scopes: []string{"add", "pin"}})
 	t.must("create a token", err)
 	key, err := t.admin().CreateS3Key(t.Context(),
-		api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name}})
+		api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name, Kind: api.OnIPFS}})
 	t.must("create an S3 key", err)
 	return account{name: name, id: grant.Account, token: grant.Token, key: key}
 }

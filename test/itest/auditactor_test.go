@@ -39,11 +39,11 @@ func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
 		return http.ErrUseLastResponse
 	}
 	a := &actor{Peer: &own, account: token.Account, tokenID: token.ID}
+	terms := `"kind": "on-ipfs", "scopes": [` + scopes + `]`
 	if strings.HasPrefix(scopes, `"publish:`) {
-		scopes = `"read"`
+		terms = `"scopes": ["read"]`
 	}
-	through.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q, "scopes": [%s]}`, account, scopes),
-		&a.key)
+	through.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q, %s}`, account, terms), &a.key)
 	return a
 }
 

@@ -38,7 +38,7 @@ func newCIDStory(t *testing.T, c *Cluster) *cidStory {
 	testkit.WriteTree(t, s.user.dir, tree)
 	c.must(nil, os.Mkdir(filepath.Join(s.user.dir, "site/empty"), 0o700))
 	c.must(nil, os.Symlink("f", filepath.Join(s.user.dir, "other/link")))
-	c.Peers[0].postFor(t, "/access/s3keys", `{"name": "cids"}`, &s.key)
+	c.Peers[0].postFor(t, "/access/s3keys", `{"name": "cids", "kind": "on-ipfs"}`, &s.key)
 	buckets := s3Client(c.Peers[0].S3, s.key)
 	c.must(buckets.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("cids")}))
 	for i := range 3 {

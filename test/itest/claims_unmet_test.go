@@ -34,7 +34,7 @@ func newClaimant(t *testing.T, admin *Peer, name string) claimant {
 		t.Fatal(err)
 	}
 	var key api.S3Key
-	admin.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q}`, name), &key)
+	admin.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q, "kind": "on-ipfs"}`, name), &key)
 	p := *admin
 	p.http = newClient()
 	p.http.Transport = bearerTransport{p.http.Transport, token}

@@ -107,7 +107,7 @@ func (c *coldCluster) servesBitswap(cid string, content []byte) {
 
 func (c *coldCluster) storesObjects(_ string, _ []byte) {
 	var key api.S3Key
-	c.Peers[0].postFor(c.t, "/access/s3keys", `{"scopes": ["admin"]}`, &key)
+	c.Peers[0].postFor(c.t, "/access/s3keys", `{"scopes": ["admin"], "kind": "on-ipfs"}`, &key)
 	ctx, client := c.t.Context(), s3Client(c.Peers[0].S3, key)
 	objects := make(map[[2]string][]byte)
 	for _, bucket := range []string{"on-ipfs", "private"} {

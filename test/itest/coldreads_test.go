@@ -133,7 +133,7 @@ func (c coldReaders) askForSecondCopy(cid string) {
 }
 
 func (c *coldReaders) addObject(t testing.TB, content io.ReadSeeker) {
-	c.holder.postFor(t, "/access/s3keys", `{"scopes": ["admin"]}`, &c.key)
+	c.holder.postFor(t, "/access/s3keys", `{"scopes": ["admin"], "kind": "on-ipfs"}`, &c.key)
 	client := s3Client(c.holder.S3, c.key)
 	c.must(client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("cold")}))
 	c.must(client.PutObject(t.Context(),

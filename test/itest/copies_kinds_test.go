@@ -135,7 +135,7 @@ func (c *Cluster) asAdmin() (*commandLine, api.S3Key) {
 	u := c.shell()
 	u.env = append(u.env, "UNDERLAY_TOKEN="+token, "UNDERLAY_API="+c.Peers[0].API)
 	var key api.S3Key
-	c.Peers[0].postFor(c.t, "/access/s3keys", `{"scopes": ["admin"]}`, &key)
+	c.Peers[0].postFor(c.t, "/access/s3keys", `{"scopes": ["admin"], "kind": "on-ipfs"}`, &key)
 	return u, key
 }
 

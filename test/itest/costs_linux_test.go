@@ -121,7 +121,7 @@ func startCostWork(t *testing.T) *costWork {
 		n++
 		return fmt.Sprintf(`{"op":"pin","cid":%q}`, InlineCID(fmt.Sprint("filler ", n))), n <= costPins
 	}))
-	p.postFor(t, "/access/s3keys", `{}`, &w.key)
+	p.postFor(t, "/access/s3keys", `{"kind": "on-ipfs"}`, &w.key)
 	w.must(nil, w.s3(p, "PUT /costs", nil))
 	w.must(nil, w.put(p, 0))
 	w.must(p.RPC("key/gen", "costs"))

@@ -66,7 +66,8 @@ func (inv *inventory) fillAccounts() {
 		p.postFor(inv.t, "/access/tokens", fmt.Sprintf(`{"name":"of-%s","for":%[1]q,`+
 			`"scopes":["add","pin"]}`, account), &made)
 		var key api.S3Key
-		p.postFor(inv.t, "/access/s3keys", fmt.Sprintf(`{"for":%q}`, account), &key)
+		p.postFor(inv.t, "/access/s3keys",
+			fmt.Sprintf(`{"for":%q, "kind": "on-ipfs"}`, account), &key)
 		inv.tokens[account], inv.keys[account] = made.Token, key
 	}
 	inv.must(p.send(http.MethodPut, "/access/accounts/anna",

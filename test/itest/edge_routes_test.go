@@ -125,7 +125,7 @@ func (c edgeCluster) filesRoute(p *Peer, content []byte) (string, error) {
 
 func (c edgeCluster) s3Route() func(*Peer, []byte) (string, error) {
 	var key api.S3Key
-	c.stores[0].postFor(c.t, "/access/s3keys", `{}`, &key)
+	c.stores[0].postFor(c.t, "/access/s3keys", `{"kind": "on-ipfs"}`, &key)
 	ctx, bucket := c.t.Context(), new("door")
 	c.must(s3Client(c.edge.S3, key).CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}))
 	return func(p *Peer, content []byte) (string, error) {

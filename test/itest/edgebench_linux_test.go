@@ -117,7 +117,7 @@ func (c *Cluster) listenAt(p *Peer, h *netHost) string {
 func (c *Cluster) timedWrites(label string) []timedWrite {
 	c.As(mustToken(c.t, c.Peers[0], `"admin"`))
 	var key api.S3Key
-	c.Peers[0].postFor(c.t, "/access/s3keys", `{}`, &key)
+	c.Peers[0].postFor(c.t, "/access/s3keys", `{"kind": "on-ipfs"}`, &key)
 	var clients []*s3.Client
 	for _, p := range c.Peers[:3] {
 		clients = append(clients, s3.New(s3Client(p.S3, key).Options(),

@@ -53,7 +53,7 @@ func TestFailedWritesLeaveATrace(t *testing.T) {
 	t.Parallel()
 	c := startWithAdmin(t, "log: {format: json}\n")
 	r := writeRig{Cluster: c, leader: c.Leader(), follower: c.Follower()}
-	r.leader.postFor(t, "/access/s3keys", `{"scopes": ["admin"]}`, &r.key)
+	r.leader.postFor(t, "/access/s3keys", `{"scopes": ["admin"], "kind": "on-ipfs"}`, &r.key)
 	_, r.limited = r.leader.makeLimited(t, `"max_bytes": 10`)
 	c.must(r.s3().CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("traces")}))
 	c.must(r.leader.RPC("files/mkdir", "/there"))

@@ -68,7 +68,7 @@ func TestAnyPeerTakesUploads(t *testing.T) {
 	c := startSharing(t, 3)
 	leader := c.Leader()
 	r := spillRig{c: c, tight: c.Others(leader)[0], spacious: leader}
-	leader.postFor(t, leader.REST+string(client.S3Keys), "{}", &r.key)
+	leader.postFor(t, leader.REST+string(client.S3Keys), `{"kind": "on-ipfs"}`, &r.key)
 	c.must(s3Client(leader.S3, r.key).CreateBucket(t.Context(),
 		&s3.CreateBucketInput{Bucket: new(spillBucket)}))
 	seed := uint64(4600)

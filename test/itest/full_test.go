@@ -165,7 +165,8 @@ func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte
 	rest, err := client.New(client.Options{URL: c.Peers[0].API})
 	c.must(nil, err)
 	defer rest.Close()
-	key, err := rest.CreateS3Key(t.Context(), api.S3KeyRequest{})
+	key, err := rest.CreateS3Key(t.Context(),
+		api.S3KeyRequest{GrantRequest: api.GrantRequest{Kind: api.OnIPFS}})
 	c.must(nil, err)
 	at := func(p *Peer) *s3.Client { return s3Client(p.S3, key) }
 	name := new("object")

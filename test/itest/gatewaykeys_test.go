@@ -102,7 +102,7 @@ func (s *site) expectOnlyForTheGateway(key string) {
 		}
 	}
 	var s3 api.S3Key
-	p.postFor(s.t, "/access/s3keys", `{}`, &s3)
+	p.postFor(s.t, "/access/s3keys", `{"kind": "on-ipfs"}`, &s3)
 	for _, other := range []string{"", "shop", s.token, s3.ID, s3.Secret} {
 		s.must(nil, p.checkGatewayKey(other, http.StatusForbidden))
 	}

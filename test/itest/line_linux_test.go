@@ -139,7 +139,7 @@ func newLineRig(t *testing.T, dir string) *lineRig {
 	c.As(adminToken)
 	c.start()
 	var key api.S3Key
-	p.postFor(t, p.REST+string(client.S3Keys), `{}`, &key)
+	p.postFor(t, p.REST+string(client.S3Keys), `{"kind": "on-ipfs"}`, &key)
 	var id struct{ IPFS struct{ ID string } }
 	c.must(nil, p.get("/id", &id))
 	s3 := "http://" + r.server.ip4() + ":9000"

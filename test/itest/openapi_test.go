@@ -222,7 +222,7 @@ func backupExamples(t *testing.T, c *Cluster) []example {
 
 // s3Examples creates a bucket, and returns examples for the routes about buckets and their keys.
 func s3Examples(c *Cluster) []example {
-	c.must(c.Peers[0].Do(http.MethodPost, c.Peers[0].API+"/ui/buckets?name=photos"))
+	c.must(c.Peers[0].Do(http.MethodPost, c.Peers[0].API+"/ui/buckets?name=photos&kind=on-ipfs"))
 	return []example{
 		{"makeS3Key", http.MethodPost, "/access/s3keys", `{"id": "old", "secret": "long enough"}`, 201},
 		{"makeS3Key", http.MethodPost, "/access/s3keys", `{"id": "old"}`, 400},

@@ -114,7 +114,7 @@ func (m *scaleMeter) measureBackup() {
 		"--backup-to=" + to, "--backup-every=0s"}
 	c.start(p)
 	w := &costWork{Cluster: c.Cluster}
-	p.postFor(m.t, "/access/s3keys", `{}`, &w.key)
+	p.postFor(m.t, "/access/s3keys", `{"kind": "on-ipfs"}`, &w.key)
 	m.must(nil, w.s3(p, "PUT /media", nil))
 	var uploads errgroup.Group
 	uploads.SetLimit(32)

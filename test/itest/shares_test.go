@@ -52,7 +52,7 @@ func expectLink(t *testing.T, address string, status int, peers ...*Peer) {
 // Every peer serves a link until it is revoked, and a peer without a leader does not.
 func TestShareLinks(t *testing.T) {
 	t.Parallel()
-	c := startWithAdmin(t, "s3: {buckets: private}\nlog: {level: debug}\n")
+	c := startWithAdmin(t, "log: {level: debug}\n")
 	first, last := c.Peers[0], c.Peers[2]
 	c.must(first.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on": true}`), ""))
 	_, token, err := first.MakeToken("ann", `"add","pin"`)

@@ -180,7 +180,7 @@ func startStateTest(t *testing.T) *stateTest {
 	held, denied := s.add(p, []byte("held"), ""), s.add(p, []byte("denied"), "")
 	s.cids = strings.NewReplacer("$held", held, "$denied", denied, "$link", strings.Repeat("a", 24))
 	s.must(p.post("/names/prices", fmt.Sprintf(`{"cid": %q}`, held)))
-	p.postFor(t, "/access/s3keys", `{"name": "test"}`, &s.key)
+	p.postFor(t, "/access/s3keys", `{"name": "test", "kind": "on-ipfs"}`, &s.key)
 	for _, cid := range []string{held, denied} {
 		Eventually(t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
 	}

@@ -75,7 +75,7 @@ func TestReplacementWithSubstitute(t *testing.T) {
 func createVersions(c *Cluster, p *Peer, rows []replacement,
 	timeout time.Duration) (all []versionedResource) {
 	var key api.S3Key
-	p.postFor(c.t, p.REST+string(client.S3Keys), "{}", &key)
+	p.postFor(c.t, p.REST+string(client.S3Keys), `{"kind": "on-ipfs"}`, &key)
 	for i, row := range rows {
 		const size = 300 << 10 // several blocks, and too large to be pushed to the holders
 		v := versionedResource{Peer: p, c: c, key: key, label: fmt.Sprint("thing", i), timeout: timeout,

@@ -106,7 +106,7 @@ func startUpgradeStory(t *testing.T) *upgradeStory {
 	p := s.stores[0]
 	s.use(mustToken(t, p, `"admin"`))
 	s.admin = s.user(p)
-	p.postFor(t, "/access/s3keys", `{"scopes": ["admin"]}`, &s.key)
+	p.postFor(t, "/access/s3keys", `{"scopes": ["admin"], "kind": "on-ipfs"}`, &s.key)
 	token := mustToken(t, p, `"add", "pin"`)
 	const password = "the password of anna"
 	s.must(p.post("/access/users",

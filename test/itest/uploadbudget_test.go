@@ -45,7 +45,7 @@ func newBudgetRig(t *testing.T) *budgetRig {
 	r := &budgetRig{Cluster: c, busy: c.Leader(), token: adminToken}
 	r.other = c.Others(r.busy)[0]
 	var key api.S3Key
-	r.busy.postFor(t, r.busy.REST+string(client.S3Keys), `{}`, &key)
+	r.busy.postFor(t, r.busy.REST+string(client.S3Keys), `{"kind": "on-ipfs"}`, &key)
 	r.s3 = s3Client(r.busy.S3, key)
 	ctx, name, signer := t.Context(), new("budget"), s3.NewPresignClient(r.s3)
 	c.must(r.s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: name}))

@@ -105,7 +105,7 @@ type benchCluster struct {
 
 func newBenchCluster(b *testing.B, peers *itest.Cluster) benchCluster {
 	c := benchCluster{cluster: behindBalancer(b, peers)}
-	c.user = c.newUser(b)
+	c.user = c.newUser(b, "--on-ipfs")
 	c.server = newServer(b, c.user.key.ID, c.user.key.Secret)
 	for _, p := range c.Peers {
 		c.server.urls, c.server.pids = append(c.server.urls, p.S3), append(c.server.pids, p.PID)

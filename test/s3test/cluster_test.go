@@ -38,8 +38,12 @@ type cluster struct {
 	url string
 }
 
+// start starts a cluster. Its new buckets are on IPFS, unless the settings name their kind.
 func start(t testing.TB, settings string, args ...string) *cluster {
 	t.Helper()
+	if !strings.Contains(settings, "buckets:") {
+		settings += "\ns3.buckets: on-ipfs\n"
+	}
 	file := testkit.TempFile(t, "settings.yaml", settings)
 	return behindBalancer(t, itest.Start(t, append(args, "--config", file)...))
 }

@@ -55,7 +55,7 @@ func startModel(t *testing.T, program string) target {
 // TestMinIO sends the same requests to MinIO and to both kinds of bucket, and runs MinIO's client.
 func TestMinIO(t *testing.T) {
 	model := startModel(t, programOfMinIO(t, "minio"))
-	c := start(t, `s3: {cors_origins: ["*"]}`) // as MinIO's default
+	c := start(t, `s3: {cors_origins: ["*"], buckets: ""}`) // the origins are MinIO's default
 	ours := []target{{onIPFS, c.url, c.newUser(t, "--on-ipfs").key},
 		{private, c.url, c.newUser(t, "--private").key}}
 	for name, requests := range comparedCases() {

@@ -22,13 +22,15 @@ func TestPrivacy(t *testing.T) {
 	t.Parallel()
 	c := start(t, "cluster: {replication_min: 2, replication_max: 2}\n"+
 		"gateway: {public_url: 'https://gw.example.org'}\n"+
+		"s3: {buckets: ''}\n"+ // the default
 		"log: {levels: {underlay/requests: debug}}")
-	u := c.newUser(t, "--for=owner")
+	u := c.newUser(t, "--for=owner", "--on-ipfs")
 	kept, all := storeMarked(t, c, u)
 	t.Run("doors", func(t *testing.T) { accessRoutes(t, c, u, all) })
 	t.Run("doors of S3", func(t *testing.T) { s3Routes(t, c, u, kept[0]) })
 	t.Run("elsewhere", func(t *testing.T) { elsewhere(t, c, u, kept) })
 	t.Run("change of the kind", func(t *testing.T) { changeKind(t, c, u) })
+	t.Run("form", func(t *testing.T) { goPrivateInConsole(t, c, u) })
 	t.Run("console", func(t *testing.T) { consoleOfOthers(t, c, kept[0]) })
 }
 
@@ -98,13 +100,14 @@ func changeKind(t *testing.T, c *cluster, u user) {
 			same(t, "the CID of "+key, u.cid(t, b, key), cids[key])
 		}
 	}
-	contains(t, c.underlay(t, "status"), "nobody has chosen that: changing, loot")
-	contains(t, c.underlay(t, "s3", "ls"), "on-ipfs?", "underlay s3 private BUCKET")
+	refused(u.makePrivate(t, b))(t, "underlay s3 private")
+	refused(c.api.SetBucketKind(t.Context(), *b, "private"))(t, "underlay s3 private")
 	last := cids["object 39"]
 
 	earlier := filepath.Join(t.TempDir(), "backup")
 	c.underlay(t, "backup", earlier)
-	contains(t, c.underlay(t, "s3", "private", "--wait=false", *b), "cannot recall", "underlay gc")
+	contains(t, c.underlay(t, "s3", "private", "--wait=false", "--no-gc", *b), "cannot recall",
+		"underlay gc")
 	leader := must(c.api.Overview(t.Context()))(t).Leader
 	itest.Eventually(t, time.Minute, func() error {
 		if _, err := c.Peers[0].Allocation(cids["object 1"]); err == nil {
@@ -132,11 +135,32 @@ func changeKind(t *testing.T, c *cluster, u user) {
 	if got := must(c.Peers[1].Fetch("/ipfs/" + last))(t); !bytes.Equal(got, content["object 39"]) {
 		t.Error("the gateway has other content")
 	}
-	contains(t, c.underlay(t, "status"), "nobody has chosen that: loot")
 
 	contains(t, c.underlay(t, "s3", "private", *b), "changing is private")
 	for _, p := range c.Peers {
 		r := newRequest(t, p.Gateway, "GET /ipfs/"+last, "", "Cache-Control: only-if-cached")
+		status(t, "the old CID on "+p.Name, exchange(t, r), "412")
+	}
+}
+
+// goPrivateInConsole checks that the console creates private buckets, and that its form collects.
+func goPrivateInConsole(t *testing.T, c *cluster, u user) {
+	post := func(path, body string) {
+		got := exchange(t, newRequest(t, c.Peers[0].API, "POST "+path, body,
+			"Content-Type: application/x-www-form-urlencoded"))
+		if got[0] > '3' {
+			t.Fatalf("POST %s: got %.500s", path, got)
+		}
+	}
+	post("/ui/buckets", "name=by-default")
+	same(t, "the default kind", must(c.api.Bucket(t.Context(), "by-default"))(t).Kind, "private")
+
+	b := u.makeBucket(t, "by-form")
+	must(u.put(t, b, "a", []byte("public until the form is sent")))(t)
+	old := u.cid(t, b, "a")
+	post("/ui/buckets/by-form", "do=private")
+	for _, p := range c.Peers {
+		r := newRequest(t, p.Gateway, "GET /ipfs/"+old, "", "Cache-Control: only-if-cached")
 		status(t, "the old CID on "+p.Name, exchange(t, r), "412")
 	}
 }

@@ -24,7 +24,7 @@ func putObject(p *machine, private bool) (root string) {
 		return fields(all, "cid")
 	}
 	before := pins()
-	key := []byte(p.must("--json", "s3", "key", "create"))
+	key := []byte(p.must("--json", "s3", "key", "create", "--on-ipfs"))
 	objects := s3.New(s3.Options{BaseEndpoint: new("http://" + s3Address), Region: "us-east-1",
 		UsePathStyle: true, HTTPClient: p.http,
 		Credentials: credentials.NewStaticCredentialsProvider(fields(key, "id")[0],

@@ -62,17 +62,19 @@ func sharesPrivateObject(b *browser.Tab, c *itest.Cluster) {
 	t := b.T.(*testing.T)
 	p := c.Peers[0]
 	file := testkit.TempFile(t, "plan #1.txt", "the plan")
-	if _, err := p.Do(http.MethodPost, p.API+"/ui/buckets?name=earlier"); err != nil {
+	if _, err := p.Do(http.MethodPost, p.API+"/ui/buckets?name=earlier&kind=on-ipfs"); err != nil {
 		t.Fatal(err)
 	}
-	pageCheck{"buckets", p.API + "/ui/buckets", "not chosen"}.check(b)
+	pageCheck{"buckets", p.API + "/ui/buckets", "on IPFS"}.check(b)
 	b.Click("#to-keys")
 	b.Type("#key-name", "backups")
 	b.Click("#create-key")
 	says(b, live, "#snippet", "AWS_SECRET_ACCESS_KEY")
 	b.Screenshot("new-key")
 	pageCheck{"keys", p.API + "/ui/admin/keys", "new buckets are private"}.check(b)
-	pageCheck{"unchosen-bucket", p.API + "/ui/buckets/earlier", "cannot recall"}.check(b)
+	b.Goto(p.API+"/ui/buckets/earlier", 1280, "light")
+	b.Click("#kind summary")
+	says(b, live, "#kind", "cannot recall")
 	b.Click("#go-private")
 	says(b, live, "#no-website", "A website needs a bucket on IPFS")
 

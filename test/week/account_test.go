@@ -33,7 +33,7 @@ func (w *worker) openAccount(name string) *account {
 	var key api.S3Key
 	a.admin.insist("create-s3-key "+name, func(p peer) (err error) {
 		key, err = p.api.CreateS3Key(p.ctx,
-			api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name}})
+			api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name, Kind: api.OnIPFS}})
 		return err
 	})
 	clients, err := w.connect(token.Token, key)

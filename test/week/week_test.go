@@ -144,7 +144,8 @@ func start(t *testing.T, s shape) *run {
 	r.operator = caller{r.newWorker(operator, 0), r.administrator}
 	var key api.S3Key
 	r.operator.insist("create-s3-key operator", func(p peer) (err error) {
-		key, err = p.api.CreateS3Key(p.ctx, api.S3KeyRequest{})
+		key, err = p.api.CreateS3Key(p.ctx,
+			api.S3KeyRequest{GrantRequest: api.GrantRequest{Kind: api.OnIPFS}})
 		return err
 	})
 	r.operator.clients, err = r.connect(token, key)

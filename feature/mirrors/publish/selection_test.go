@@ -79,10 +79,7 @@ func TestOnlyPublicContentIsListed(t *testing.T) {
 	if listed["pin"].Name != "pin" || listed["other object"].Name != "" {
 		t.Errorf("the names are wrong: %+v", listed)
 	}
-	testkit.Must(t, open.Change(r.ctx, func(s *buckets.Settings) error {
-		s.Kind = buckets.Private // no task encrypts its objects here
-		return nil
-	}))
+	testkit.Must(t, open.Privatize(r.ctx)) // no task encrypts its objects here
 	r.tick()
 	r.expectQuiet()
 	testkit.Must(t, r.o.Policy().SetEntries([]policy.Entry{{Rule: "/ipfs/" + r.content("denied")},
