@@ -99,6 +99,7 @@ type API struct {
 	MetricsTokenFile string
 	TrustNetwork     bool
 	RequireToken     bool
+	PublicHTTP       bool
 	BehindBalancer   bool
 	DialNetworks     []string
 	Hosts            []string

@@ -41,6 +41,8 @@ func Load(opts LoadOptions) (Config, error) {
 		l.loadFlags(opts.Flags)
 	}
 	l.finish(opts.Getenv)
+	l.config = l.config.WithNetworkOfData()
+	l.config.useVolunteerDefaults()
 	if fileErr != nil {
 		// The file's values are unknown, so a check could report false faults.
 		return l.config, errors.Join(fileErr, l.faults.err())
@@ -53,9 +55,6 @@ func (l *loader) finish(getenv func(string) (string, bool)) {
 	l.config.expandPaths(getenv)
 	l.hidePastedSecrets()
 	l.config.sources = l.sources
-	if l.config.IsVolunteer() {
-		l.config.useVolunteerDefaults()
-	}
 }
 
 // filePath returns the path of the settings file, or "".

@@ -41,7 +41,7 @@ func TestDefault(t *testing.T) {
 			CloudflareURL: "https://api.cloudflare.com/client/v4",
 		},
 		API: API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094",
-			StallTimeout: time.Hour},
+			StallTimeout: time.Hour, PublicHTTP: true},
 		Access: Access{OIDC: OIDC{GroupsClaim: "groups"}},
 		PSA:    PSA{Listen: "127.0.0.1:9097"},
 		Cluster: Cluster{

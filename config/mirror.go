@@ -26,6 +26,9 @@ func (c Config) IsVolunteer() bool { return c.Mirror.Source != "" }
 // useVolunteerDefaults keeps a volunteer from working for visitors, and from announcing every
 // block. It changes only settings that the operator has not set.
 func (c *Config) useVolunteerDefaults() {
+	if !c.IsVolunteer() {
+		return
+	}
 	if sourceOf(c.sources, "gateway.pinned_only") == "" {
 		c.Gateway.PinnedOnly = true
 	}

@@ -18,6 +18,7 @@ func (d Document) Read(getenv func(string) (string, bool)) (Config, error) {
 	err := l.parse(d.Name, d.Text)
 	l.loadEnv(getenv)
 	l.finish(getenv)
+	l.config.useVolunteerDefaults()
 	return l.config, cmp.Or(err, l.faults.err())
 }
 
@@ -27,6 +28,7 @@ func ReadFlags(flags *pflag.FlagSet, getenv func(string) (string, bool)) (Config
 	l.loadEnv(getenv)
 	l.loadFlags(flags)
 	l.finish(getenv)
+	l.config.useVolunteerDefaults()
 	return l.config, l.faults.err()
 }
 

@@ -17,7 +17,9 @@ func (c *Config) processRows() []Setting {
 		fixed(&c.Name, "name", "the host's name", checkName, "Name of this peer in lists and logs."),
 		fixed(&c.DataDir, "data_dir", "$HOME/.underlay", checkDataDir,
 			"Directory for everything that the peer stores."),
-		fixed(&c.PublicNetwork, "public_network", "true", nil, "Join the public IPFS network."),
+		fixed(&c.PublicNetwork, "public_network", "true", nil,
+			"Join the public IPFS network. The default is false for a peer that has been private, has "+
+				"a swarm key, or joins private peers."),
 		fixed(&c.ShutdownTimeout, "shutdown_timeout", "10s", checkPositive,
 			"Timeout of a clean stop, such as 10s or 1m."),
 		live(&c.DrainDelay, "drain_delay", "0s", checkNotNegative,
@@ -179,6 +181,9 @@ func (c *Config) apiRows() []Setting {
 		fixed(&c.API.RequireToken, "api.require_token", "false", nil,
 			"Require a credential on loopback too, for machines with several users. The peer keeps an "+
 				"admin token for its own user in the file admin-token of the data directory."),
+		live(&c.API.PublicHTTP, "api.public_http", "true", nil,
+			"Let public addresses use the private APIs and S3 without TLS. The command underlay init "+
+				"sets it to false. See docs/reference/access.md."),
 		fixed(&c.API.BehindBalancer, "api.behind_balancer", "false", nil,
 			"Assume that all clients but those on loopback come through a balancer. Set it for one that "+
 				"adds no header, such as a Kubernetes service. See docs/reference/rest.md."),

@@ -48,6 +48,7 @@ func (p *Peer) openMembers(context.Context) error {
 		FoundingReached: p.opts.BeforeFounding, Capacity: p.capacity, RepairOldData: p.repairOldData,
 		Exclusion: &p.exclusion, HasAnnounceAddrs: len(p.opts.Announce) > 0,
 		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
+		Private: !p.opts.Public, PublicByDefault: p.opts.PublicByDefault,
 		Disks: &p.disks, Logger: p.logger,
 	})
 	if err != nil {

@@ -78,6 +78,9 @@ type Options struct {
 	// SitesDomain is the domain under which each published name has a subdomain. It may be empty.
 	SitesDomain string
 	Public      bool // the node joins the public IPFS network
+	// PublicByDefault says that no setting has asked for Public. Serve may then end with
+	// members.ErrPrivateCluster.
+	PublicByDefault bool
 	// Volunteer marks a peer that runs to mirror an archive. It expects no members and no open port.
 	Volunteer bool
 	// Dials limits the addresses that this peer connects to at a client's request, such as the origins

@@ -75,6 +75,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		NoteFailure:    rpc.NoteFailure,
 		Fatal:          d.fatal,
 	}
+	o.PublicByDefault = c.IsPublicByDefault()
 	if o.Cold, err = d.coldOptions(); err != nil {
 		return err
 	}

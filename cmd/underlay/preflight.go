@@ -58,7 +58,7 @@ func (e environment) checkKuboVariables(c config.Config) error {
 // checkSwarmKey checks the key of a private IPFS network. It enforces LIBP2P_FORCE_PNET in place of
 // libp2p, which would also refuse the members' network: the cluster secret protects that one in a
 // way that libp2p does not see.
-func checkSwarmKey(c config.Config, logger *slog.Logger) error {
+func checkSwarmKey(c config.Config) error {
 	file := swarmKeyFile(c)
 	key, err := os.ReadFile(file)
 	forced := pnet.ForcePrivateNetwork
@@ -75,14 +75,11 @@ func checkSwarmKey(c config.Config, logger *slog.Logger) error {
 		return fmt.Errorf("%s is not a swarm key; it needs three lines: /key/swarm/psk/1.0.0/, "+
 			"/base16/, and 64 hexadecimal digits", file)
 	}
-	const leak = "the node has a swarm.key, but asks public HTTP routers for content; set " +
-		"public_network to false"
-	switch {
-	case c.PublicNetwork && forced:
-		return fmt.Errorf("%s=1: %s", pnet.EnvKey, leak)
-	case c.PublicNetwork:
-		logger.Warn(leak)
-	case forced:
+	if c.PublicNetwork && forced {
+		return fmt.Errorf("%s=1: the node has a swarm.key, but would ask public HTTP routers for "+
+			"content; set public_network to false", pnet.EnvKey)
+	}
+	if forced {
 		pnet.ForcePrivateNetwork = false
 	}
 	return nil

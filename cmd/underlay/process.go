@@ -70,7 +70,7 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		RecentBytes: recentLogBytes})
 	logs.Capture()
 	logger := logs.Logger(logging.Main)
-	if err := errors.Join(checkSwarmKey(conf, logger), checkKuboDenylists(logger)); err != nil {
+	if err := errors.Join(checkSwarmKey(conf), checkKuboDenylists(logger)); err != nil {
 		return err
 	}
 	tracer, stopTracing, err := startTracing(ctx, conf.Name, logger)
@@ -140,7 +140,8 @@ func (pr *process) serveUntilDone(ctx context.Context, timeout time.Duration) er
 }
 
 // serveAndRejoin calls serve again after the peer has left an empty cluster to join another one,
-// has left its own cluster to rejoin it, or was added again after its removal.
+// has left its own cluster to rejoin it, was added again after its removal, or has found that its
+// cluster is private.
 func (pr *process) serveAndRejoin(ctx context.Context) error {
 	for {
 		err := pr.serve(ctx)
@@ -152,6 +153,12 @@ func (pr *process) serveAndRejoin(ctx context.Context) error {
 				return nil
 			}
 			pr.logger.Info(members.ErrReadmitted.Error())
+			continue
+		}
+		if errors.Is(err, members.ErrPrivateCluster) {
+			if err := pr.becomePrivate(); err != nil || ctx.Err() != nil {
+				return err
+			}
 			continue
 		}
 		if errors.Is(err, peer.ErrReplaced) {

@@ -133,6 +133,7 @@ func (d *daemon) prepareDataDir() error {
 	if err := markGatewayLocal(d.conf.DataDir, d.logger); err != nil {
 		return err
 	}
+	d.recordNetwork()
 	if err := d.tokens.createAdmin(d.conf); err != nil || d.automatic == nil {
 		return err
 	}

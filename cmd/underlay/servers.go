@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/underlay/underlay/cmd/underlay/meter"
+	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/feature/s3"
@@ -53,13 +54,14 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		s.serves = append(s.serves, startTask(ctx, server.Serve))
 	}
 	private := func(next *http.Handler) http.Handler {
+		dialect := console.Dialect(accounts.Private)
 		return proxy.ExposeLateErrors(d.log(logging.API),
-			d.onceOpen(next, console.Dialect(accounts.Private).Unavailable))
+			d.guardPlainHTTP(dialect, d.onceOpen(next, dialect.Unavailable)))
 	}
 	start(d.listeners.api, "api", false, meter.PrivateWrite, private(&s.api))
 	start(d.listeners.rest, "api", false, meter.PrivateWrite, private(&s.rest))
-	start(d.listeners.psa, "api", false, meter.PinningWrite,
-		d.onceOpen(&s.psa, accounts.Dialect(accounts.Pinning).Unavailable))
+	start(d.listeners.psa, "api", false, meter.PinningWrite, d.guardPlainHTTP(accounts.Pinning,
+		d.onceOpen(&s.psa, accounts.Dialect(accounts.Pinning).Unavailable)))
 	start(d.listeners.s3, "s3", true, meter.S3Write(d.conf.S3.Domain), d.s3Listener(&s.s3))
 	return s
 }
@@ -109,7 +111,8 @@ func (d *daemon) onceOpen(next *http.Handler, refuse refuseFunc) http.Handler {
 // s3Listener answers health checks, and passes other requests to *next once the peer knows the
 // credentials and denials.
 func (d *daemon) s3Listener(next *http.Handler) http.Handler {
-	admitting := d.admit(peerstate.Rules, next, s3.Unavailable)
+	admitting := d.refusePublicHTTP(config.Config.S3Proxies, s3.Refuse,
+		d.admit(peerstate.Rules, next, s3.Unavailable))
 	checked := httpserver.Health(func() error {
 		if s := d.state.Now(); s.Refuses(peerstate.Rules) {
 			return s.PublicError()

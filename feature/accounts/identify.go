@@ -25,7 +25,8 @@ func (g *Guard) identify(r *http.Request) (Identity, *refusal) {
 	}
 	if header == "" {
 		return Identity{}, refuse(http.StatusUnauthorized, "a credential is required: a token "+
-			"(Authorization: Bearer), or a user and password (basic authentication)")
+			"(Authorization: Bearer), or a user and password (basic authentication); the operator "+
+			"creates one with \"sudo underlay token create\" on a peer's machine")
 	}
 	if u := kuboUserOf(g.kuboUsers(), header); u != nil {
 		return Identity{Kind: KindKubo, Name: u.name, kubo: u}, nil

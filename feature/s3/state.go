@@ -12,9 +12,14 @@ import (
 func Unavailable(w http.ResponseWriter, r *http.Request, s *peerstate.State) {
 	err := fault.With(http.StatusServiceUnavailable, s.PublicError())
 	fault.Report(r.Context(), err)
-	failure := byStatus(err)
-	w.Header().Set("Content-Type", "application/xml")
 	w.Header().Set("Retry-After", fault.RetryAfter)
+	Refuse(w, r, http.StatusServiceUnavailable, err)
+}
+
+// Refuse sends an error in the form of S3, for a request that does not reach the handler.
+func Refuse(w http.ResponseWriter, _ *http.Request, status int, err error) {
+	failure := byStatus(fault.With(status, err))
+	w.Header().Set("Content-Type", "application/xml")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(failure.StatusCode())
 	_, _ = w.Write(failure.XMLBody(w.Header().Get(request.Header), "")) // the client may be gone

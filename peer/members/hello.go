@@ -60,7 +60,7 @@ func (m *Membership) ownHello(ctx context.Context) Hello {
 		Time: time.Now(), Pins: stored.pins, Vacant: stored.vacant,
 		OnlyJoins: m.o.Expect == NeverFound, Capability: capability.Current,
 		Links: m.ownLinks(members), UnfitReason: m.unfitReason(),
-		Sick: m.o.Disks.Sick(), SyncTime: m.o.Consensus.Leadership.SyncTime(),
+		Sick: m.o.Disks.Sick(), SyncTime: m.o.Consensus.Leadership.SyncTime(), Private: m.o.Private,
 	}
 }
 

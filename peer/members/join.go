@@ -30,6 +30,10 @@ var ErrRemoved = httperr.WithCode(api.CodeNotMember,
 // the peer and open it again.
 var ErrReadmitted = errors.New("this peer is a member again, and restarts")
 
+// ErrPrivateCluster ends Serve before a new peer with Options.PublicByDefault joins private peers,
+// whose content it would publish. The caller must open it again as a private peer.
+var ErrPrivateCluster = errors.New("the cluster is outside the public IPFS network")
+
 // asError converts the refusal of the peer with the given ID to ErrClone, or to ErrRemoved with the
 // remedy. It returns nil for the zero Refusal.
 func (r Refusal) asError(id peer.ID) error {
@@ -67,7 +71,7 @@ type Joiner struct {
 }
 
 // stayMember asks to join whenever this peer is not a member: it is new, was away for too long, or
-// was removed. It ends with ErrClone, ErrReadmitted or ErrJoinsOther.
+// was removed. It ends with ErrClone, ErrReadmitted, ErrJoinsOther or ErrPrivateCluster.
 func (j *Joiner) stayMember(ctx context.Context) error {
 	var joined time.Time
 	j.recallRemoval(ctx)
@@ -86,6 +90,9 @@ func (j *Joiner) stayMember(ctx context.Context) error {
 		known := j.knownMembers()
 		via := j.clusterToJoin(known, joined)
 		if via != "" {
+			if len(known) == 0 && j.o.PublicByDefault && j.knowsPrivatePeer() {
+				return ErrPrivateCluster
+			}
 			why = j.requestJoin(ctx, via)
 		}
 		admitted := via != "" && why == nil
@@ -112,6 +119,12 @@ func (j *Joiner) stayMember(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// knowsPrivatePeer reports whether another peer stays out of the public IPFS network.
+func (j *Joiner) knowsPrivatePeer() bool {
+	return slices.ContainsFunc(j.contacts.followedIDs(),
+		func(id peer.ID) bool { return j.contacts.get(id).Private })
 }
 
 // knownMembers returns the peers by which this peer recognizes its cluster, even after its removal.

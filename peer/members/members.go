@@ -26,6 +26,9 @@ import (
 // Options describe this peer and its cluster.
 type Options struct {
 	Name, Version string
+	// Private says that the node stays out of the public IPFS network. PublicByDefault says that it
+	// joins that network although no setting asks for it; see ErrPrivateCluster.
+	Private, PublicByDefault bool
 	// Slot is the setting cluster.slot. Of the members with the same slot, only one votes.
 	Slot string
 	// Machines identifies the peers' machines, and tells whether one is gone. It may be nil.

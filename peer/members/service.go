@@ -64,6 +64,8 @@ type Hello struct {
 	// [consensus.Leadership.SyncTime].
 	Sick     []api.SickVolume `json:"Sick,omitempty"`
 	SyncTime time.Duration    `json:"SyncTime,omitempty"`
+	// Private says that the sender's node stays out of the public IPFS network.
+	Private bool `json:"Private,omitempty"`
 
 	Capability capability.Number `json:"Capability"`
 }

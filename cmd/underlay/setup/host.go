@@ -102,11 +102,17 @@ func withHost(ctx context.Context, s *cli.Session, configFlag string,
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read the settings: %w", err)
 	}
-	h.conf, err = h.file.Read(h.getenv)
+	h.conf, err = h.read(h.file)
 	if err != nil {
 		return cli.Usagef("invalid settings; correct %s first:\n%w", path, err)
 	}
 	return act(h)
+}
+
+// read returns the settings that the peer would have with a document.
+func (h *host) read(doc config.Document) (config.Config, error) {
+	c, err := doc.Read(h.getenv)
+	return c.WithNetworkOfData(), err
 }
 
 // findPackage finds the package's user and service, if the package is installed.

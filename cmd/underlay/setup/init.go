@@ -173,12 +173,14 @@ func (p *plan) takeDomain(domain string) {
 	}
 }
 
-// takeDefaults opens the APIs, which takeSecrets gives a credential, and limits the gateway.
+// takeDefaults opens the APIs to private networks and to TLS, and limits the gateway. takeSecrets
+// gives the APIs a credential.
 func (p *plan) takeDefaults() {
 	want := packageValues()
 	want.Gateway.WithoutKey = gatewayconf.Pins
 	want.API.Listen, want.S3.Listen = "0.0.0.0:9095", "0.0.0.0:9098"
-	p.suggest(want, "gateway.without_key", "api.listen", "s3.listen", "s3.buckets")
+	want.API.PublicHTTP = false
+	p.suggest(want, "gateway.without_key", "api.listen", "s3.listen", "api.public_http")
 }
 
 // takeSecrets generates the secrets that are missing, and returns the cluster's secret in use.

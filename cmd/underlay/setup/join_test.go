@@ -24,7 +24,7 @@ gateway.purge_url: https://cdn.example.org/purge
 access.oidc: {issuer: "https://id.example.org", client_id: underlay, groups: {staff: admin}}
 cluster.replication_min: 2
 cluster.replication_max: 3
-s3.buckets: ""
+s3.buckets: on-ipfs
 cluster.tags: {zone: a}
 storage.max: 1GB
 `
@@ -42,10 +42,10 @@ func TestJoinAgreesWithTheMember(t *testing.T) {
 	says(t, out, "Whoever holds it can read, change and delete everything",
 		"ipfs.Addresses, "+member.path("data/denylists")+", cluster.announce, cluster.tags, storage.max")
 
-	m := newMachine(t, "s3.buckets: private\n")       // as the package leaves it
+	m := newMachine(t, "api.require_token: true\n")   // as the package leaves it
 	says(t, m.ok(out, "join"), "tolerate no failure") // it finds the ticket in the whole output
 	theirs, ours := member.settings(), m.settings()
-	if !maps.Equal(theirs.Digests(), ours.Digests()) || ours.PublicNetwork ||
+	if !maps.Equal(theirs.Digests(), ours.Digests()) || ours.PublicNetwork || ours.API.PublicHTTP ||
 		ours.Cluster.ReplicationMax != 3 || len(ours.Gateway.TrustedProxies) != 1 ||
 		ours.Gateway.Denylists[0] != theirs.Gateway.Denylists[0] ||
 		len(ours.IPFS) != 2 || len(ours.Cluster.Tags)+len(ours.Cluster.Announce) > 0 {
@@ -59,6 +59,34 @@ func TestJoinAgreesWithTheMember(t *testing.T) {
 	}
 	if info, err := os.Stat(m.path("etc/underlay.yaml")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("others can read the password of the denylist: %v", err)
+	}
+}
+
+// The new host has no data from which it could learn that the cluster is private.
+func TestTicketHasTheNetworkInUse(t *testing.T) {
+	const key = "data/ipfs/swarm.key"
+	for name, c := range map[string]struct {
+		setting, file  string
+		silent, public bool // silent: the ticket lacks the setting
+	}{
+		"the default":               {"", "data/denylists/.keep", false, true},
+		"a member that was private": {"", "data/" + config.PrivateMarker, false, false},
+		"a swarm key":               {"", key, false, false},
+		"a silent ticket":           {"", key, true, false},
+		"a swarm key and a setting": {"public_network: true", key, false, true},
+	} {
+		member, m := newMember(t, ""), newMachine(t, "")
+		member.edit("public_network: false", c.setting)
+		member.write(c.file, "content")
+		one, err := parseTicket(member.invite(hostB))
+		m.must(err)
+		if c.silent {
+			one.Settings = strings.Replace(one.Settings, "public_network: false\n", "", 1)
+		}
+		m.ok(one.encode(), "join")
+		if got := m.settings(); got.PublicNetwork != c.public || !got.IsSet("public_network") {
+			t.Errorf("%s: the new host has these settings:\n%s", name, m.read("etc/underlay.yaml"))
+		}
 	}
 }
 

@@ -60,7 +60,7 @@ func (r report) print(ctx context.Context, s *cli.Session, p *plan) error {
 	if !r.Running {
 		r.Start = p.startCommands(s.Program)
 	}
-	parts := []string{r.state(p, s.Program), r.table(p, host), gatewayAdvice(p)}
+	parts := []string{r.state(p, s.Program), r.table(p, host), apiAdvice(c), gatewayAdvice(p)}
 	if r.founded {
 		parts = append(parts, r.nextHosts(p))
 	}
@@ -166,6 +166,18 @@ func networkOf(c config.Config) string {
 	return "outside the public IPFS network"
 }
 
+func apiAdvice(c config.Config) string {
+	switch {
+	case len(c.ExposedListeners()) == 0 || c.API.HasTLS():
+		return ""
+	case c.API.PublicHTTP:
+		return cli.Wrap("The APIs accept public addresses without TLS, so others can read the tokens. "+
+			"To refuse them, set api.public_http to false.", reportWidth)
+	}
+	return cli.Wrap("The APIs run without TLS, so they accept only private addresses. For public "+
+		"ones, run \"underlay init --domain NAME\".", reportWidth)
+}
+
 func gatewayAdvice(p *plan) string {
 	if p.now.Gateway.WithoutKey != gatewayconf.Pins {
 		return ""
@@ -193,11 +205,6 @@ func describeTicket(p *plan, where, ticket string) string {
 
 func (r report) warnings(p *plan) (all []string) {
 	c := p.now
-	if len(c.ExposedListeners()) > 0 && !c.API.HasTLS() {
-		all = append(all, "the APIs are open to other hosts without TLS, so tokens and content cross "+
-			"the network in the clear. Use them only in a private network, or turn TLS on; see "+
-			"docs/reference/access.md")
-	}
 	if r.Ready && domainOf(c) != "" && (r.Certificate == nil || r.Certificate.End.IsZero()) {
 		why := "the order is not finished"
 		if r.Certificate != nil && r.Certificate.Error != "" {

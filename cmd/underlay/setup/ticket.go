@@ -98,6 +98,9 @@ func (t ticket) settings() (config.Config, error) {
 		len(c.Cluster.Peers) == 0 {
 		return c, errDamagedTicket
 	}
+	if t.SwarmKey != nil && c.IsPublicByDefault() {
+		c.PublicNetwork = false
+	}
 	return c, nil
 }
 
@@ -149,7 +152,8 @@ func newTicket(c config.Config, secret []byte) (t ticket, left []string, err err
 		switch {
 		case slices.Contains([]string{"name", "data_dir", "drain_delay", "shutdown_timeout"}, s.Path),
 			isCarried(s.Path):
-		case c.Agrees(defaults, s.Path) && s.Path != "gateway.listen": // the package's is another
+		// The new host may have other defaults for these two.
+		case c.Agrees(defaults, s.Path) && s.Path != "gateway.listen" && s.Path != "public_network":
 		case !travels(s) || slices.Contains(local, s.Path):
 			left = append(left, s.Path)
 		default:
