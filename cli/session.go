@@ -169,8 +169,9 @@ func (s *Session) explain(err error) error {
 		return errors.New(flags.Replace(err.Error()))
 	case response != nil && response.Status == http.StatusUnauthorized && s.client.Token == "" &&
 		s.client.User == "":
-		return fmt.Errorf("%w\nThe API needs credentials. Set %s or %s, or use --token or --auth", err,
-			envToken, envAuth)
+		return fmt.Errorf("%w\nThe API needs credentials. On the machine of a packaged peer, run "+
+			"this command with sudo. Otherwise set %s or %s, or use --token or --auth", err, envToken,
+			envAuth)
 	}
 	return err
 }

@@ -59,6 +59,9 @@ func (c Config) SharedDigest() string {
 // canonicalValue returns the parts of the value, in a form that does not depend on their order.
 func (s Setting) canonicalValue() (parts []string) {
 	if s.value().IsZero() {
+		if s.Path == "s3.buckets" { // the settings of many members spell this default out
+			return []string{"private"}
+		}
 		return nil
 	}
 	switch value := s.fileValue().(type) {

@@ -15,6 +15,7 @@ func TestDigests(t *testing.T) {
 		{"gateway.sites_domain: a.test", "", "gateway.sites_domain"},
 		{"gateway.routing_api: false", "", "gateway.routing_api"},
 		{"s3.buckets: private", "s3.buckets: on-ipfs", "s3.buckets"},
+		{"s3.buckets: private", "", ""},
 		{"gateway.hosts: {a.test: website}", "gateway.hosts: {a.test: none}", "gateway.hosts"},
 		{"gateway.hosts: {a.test: subdomain, b.test: none}", "gateway.hosts: {b.test: none, a.test: " +
 			"{kind: subdomain, dnslink: true, paths: [/routing/v1, /ipns, /ipfs]}}", ""},

@@ -66,10 +66,6 @@ func addMachineTools(env environment, add func(use, short string, run awsAction)
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
 			return env.printLine(cloud.Parameter(args[0]).Read(ctx))
 		})
-	add("record PARAMETER VALUE", "Create a plain parameter, unless it exists",
-		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
-			return cloud.Parameter(args[0]).Create(ctx, args[1])
-		})
 	add("tag KEY", "Print a tag of this machine",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
 			return env.printLine(cloud.Metadata(ctx, "tags/instance/"+args[0]))

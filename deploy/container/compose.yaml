@@ -15,7 +15,6 @@ x-peer: &peer
     timeout: 5s
     start_period: 2m
   environment: &settings
-    UNDERLAY_CONFIG: /run/secrets/settings.yaml
     UNDERLAY_CLUSTER_SECRET_FILE: /run/secrets/secret
     UNDERLAY_CLUSTER_PEERS: peer1:9096,peer2:9096,peer3:9096
     UNDERLAY_API_LISTEN: 0.0.0.0:9095
@@ -25,7 +24,7 @@ x-peer: &peer
 
 services:
   # Generates the cluster's secret and the admin token once. Files of these names in this directory
-  # take precedence. A new cluster gets private buckets, and an existing one keeps its default.
+  # take precedence.
   secrets:
     image: underlay
     pull_policy: never # builds only a missing image, because a new one restarts all peers at once
@@ -39,9 +38,6 @@ services:
       - |
         umask 077
         cd /run/secrets
-        [ -e secret ] || echo 's3.buckets: private' >settings.yaml
-        touch settings.yaml
-        chown underlay: settings.yaml
         for file in secret admin-token; do
           if [ -e "/given/$$file" ]; then
             cp "/given/$$file" .

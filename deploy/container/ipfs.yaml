@@ -21,7 +21,6 @@ x-ipfs-peer: &peer
     UNDERLAY_CLUSTER_PEERS: ipfs-peer1:9096,ipfs-peer2:9096,ipfs-peer3:9096
     UNDERLAY_API_LISTEN: 0.0.0.0:9095
     UNDERLAY_API_TRUST_NETWORK: 'true'
-    UNDERLAY_S3_BUCKETS: private
     UNDERLAY_DRAIN_DELAY: 3s # the balancer needs two seconds to notice a stop
     UNDERLAY_SHUTDOWN_TIMEOUT: 30s
     # If the application still sets kubo's variables, the peers warn. With a swarm key, a new peer

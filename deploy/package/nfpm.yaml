@@ -19,6 +19,8 @@ contents:
   - {src: deploy/package/scripts/aws-report, dst: /usr/lib/underlay/aws-report, file_info: {mode: 0644}}
   - {src: deploy/package/scripts/aws-volume, dst: /usr/lib/underlay/aws-volume, file_info: {mode: 0644}}
   - {src: deploy/package/underlay.yaml, dst: /etc/underlay/underlay.yaml, type: config|noreplace, file_info: {mode: 0644}}
+  # postinstall.sh recognizes unchanged settings by this copy.
+  - {src: deploy/package/underlay.yaml, dst: /usr/share/underlay/underlay.yaml, file_info: {mode: 0644}}
   - {dst: /etc/underlay, type: dir, file_info: {mode: 0755}}
   # rpm would give the data directory to root at each upgrade, under the running peer. postinstall.sh creates it there.
   - {dst: /var/lib/underlay, type: dir, file_info: {mode: 0750}, packager: deb}

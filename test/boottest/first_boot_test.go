@@ -73,7 +73,6 @@ func (c *cluster) isFirstMember(i *instance) {
 	for script, want := range map[string]string{
 		"cat /var/lib/underlay/member.json": fmt.Sprintf(`{"cluster":"%s","slot":"%s"}`, clusterName,
 			i.slot),
-		"cat /etc/underlay/underlay.yaml":      "buckets: private",
 		"curl -sX POST " + i.api("/api/v0/id"): "/ip4/" + i.publicAddr() + "/tcp/4001/",
 	} {
 		if got, err := i.run("sh", "-c", script); err != nil || !strings.Contains(got, want) {

@@ -66,7 +66,8 @@ func (m *manual) byHand(p *docs.Page) {
 	}
 	m.whole()
 	h := m.hosts[0]
-	cid := h.word("underlay add --quiet picture.jpg")
+	h.fails("underlay add picture.jpg", "with sudo")
+	cid := h.word("sudo underlay add --quiet picture.jpg")
 	m.laptop.reads("http://10.0.0.2:8080", cid, "a picture")
 
 	token := m.giveToken(p, "admin")

@@ -89,7 +89,7 @@ func TestMakeWithoutChecksumDatabase(t *testing.T) {
 // TestCompose checks that the compose files use existing settings, and that Compose accepts ours.
 // test/dockertest runs their services.
 func TestCompose(t *testing.T) {
-	known := map[string]bool{config.EnvFile: true}
+	known := make(map[string]bool)
 	for _, s := range config.Settings() {
 		known[s.Env] = true
 	}
@@ -186,11 +186,8 @@ func checkInclude(t *testing.T, dir, kubo string) {
 // for visitors, and need no other peer, no secret and no token.
 func TestVolunteerInPackageAndImage(t *testing.T) {
 	packaged := string(testkit.ReadFile(t, filepath.Join(root, "deploy/package/underlay.yaml")))
-	env := map[string]string{"UNDERLAY_MIRROR_SOURCE": "a.test"}
-	for variable := range strings.FieldsSeq(strings.Join(instructions(t, "ENV"), " ")) {
-		name, value, _ := strings.Cut(variable, "=")
-		env[name] = value
-	}
+	env := imageVariables(t)
+	env["UNDERLAY_MIRROR_SOURCE"] = "a.test"
 	for name, sources := range map[string]config.LoadOptions{
 		"package": {File: testkit.TempFile(t, "underlay.yaml",
 			packaged+"mirror.source: a.test\nstorage.max: 200GB\n")},

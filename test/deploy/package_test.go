@@ -33,7 +33,7 @@ func builtPackage(t *testing.T, kind string) string {
 func contents(t *testing.T, kind string) []string {
 	t.Helper()
 	files := []string{
-		"/etc/underlay/underlay.yaml", "/usr/bin/underlay",
+		"/etc/underlay/underlay.yaml", "/usr/bin/underlay", "/usr/share/underlay/underlay.yaml",
 		"/usr/lib/systemd/system/underlay-backup.service",
 		"/usr/lib/systemd/system/underlay-backup.timer", "/usr/lib/systemd/system/underlay.service",
 		"/usr/lib/underlay/aws-boot", "/usr/lib/underlay/aws-report", "/usr/lib/underlay/aws-volume",

@@ -122,7 +122,7 @@ func TestStackSettingsAreReserved(t *testing.T) {
 	_, err := stack.Save(t.Context(), filepath.Join(m.dir, settingsFile))
 	conf := m.settings()
 	shared := []string{"gateway.trusted_proxies", "gateway.hosts", "gateway.public_url",
-		"s3.public_url", "s3.buckets", "cluster.tags", "backup.to"}
+		"s3.public_url", "cluster.tags", "backup.to"}
 	for _, s := range config.Settings() {
 		refused := regexp.MustCompile(`(?m)^` + s.Path + `: .*the stack's`).MatchString(fmt.Sprint(err))
 		if conf.Source(s.Path) != "default" && refused == slices.Contains(shared, s.Path) {

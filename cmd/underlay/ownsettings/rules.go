@@ -35,7 +35,7 @@ func rulesFor(written []byte) config.Base {
 	return config.Base{
 		Document: config.Document{Name: "the stack's settings", Text: written},
 		Reserved: reserved,
-		Defaults: []string{"gateway.public_url", "s3.public_url", "s3.buckets"},
+		Defaults: []string{"gateway.public_url", "s3.public_url"},
 	}
 }
 

@@ -19,10 +19,10 @@ func TestInitWritesOrdinaryFiles(t *testing.T) {
 		"ssh -N -L", "cat "+m.path("etc/admin-token"), "gateway.without_key to everything", "without TLS",
 		"outside the public IPFS network", `returns by "underlay join"`)
 	c, text := m.settings(), m.read("etc/underlay.yaml")
-	if c.PublicNetwork || c.Gateway.WithoutKey != "pins" || c.S3.Buckets != "private" || c.Name != "first" {
+	if c.PublicNetwork || c.Gateway.WithoutKey != "pins" || c.API.PublicHTTP || c.Name != "first" {
 		t.Errorf("the settings are:\n%s", text)
 	}
-	says(t, text, "# Join the public IPFS network. public_network: false")
+	says(t, text, "# Join the public IPFS network.", "defaults to false. public_network: false")
 	if !strings.HasPrefix(text, before) {
 		t.Errorf("the operator's lines have changed:\n%s", text)
 	}
@@ -76,7 +76,7 @@ func TestInitKnowsThePackage(t *testing.T) {
 				t.Errorf("%s differs without the package's file", s.Path)
 			}
 		}
-		if strings.Contains(text, "fetch any content") || strings.Contains(text, "buckets are private") {
+		if strings.Contains(text, "fetch any content") {
 			t.Errorf("a comment may be wrong now:\n%s", text)
 		}
 		var got []string

@@ -90,6 +90,17 @@ func TestTicketHasTheNetworkInUse(t *testing.T) {
 	}
 }
 
+// A host that goes back to the previous release keeps private buckets only by the setting. One that
+// has it from an earlier package can join members that lack it.
+func TestJoinWithPrivateBucketsSpelledOut(t *testing.T) {
+	const setting = "s3.buckets: private\n"
+	for _, c := range [][2]string{{setting, ""}, {"", setting}} {
+		m := newMachine(t, c[1])
+		m.ok(newMember(t, c[0]).invite(hostB), "join")
+		says(t, m.read("etc/underlay.yaml"), "s3.buckets: private")
+	}
+}
+
 func TestNoHostWouldFoundASecondCluster(t *testing.T) {
 	for name, c := range map[string]struct {
 		flags   []string

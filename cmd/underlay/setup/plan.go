@@ -39,13 +39,10 @@ func newSetUpPlan(h *host) *plan {
 	if h.isSetUp() {
 		return p
 	}
-	// Two comments of the package describe values that may have changed.
-	text := strings.NewReplacer(
+	// A comment of the package describes a value that may have changed.
+	text := strings.ReplaceAll(string(p.doc.Text),
 		"Everybody who reaches the gateway can use it to fetch any content. Without these lines it "+
-			"listens only\n# on", "Without these lines the gateway listens only on",
-		"New buckets are private, unless a request or a key chooses on-ipfs.",
-		"Kind of a new bucket, unless a request or a key chooses.",
-	).Replace(string(p.doc.Text))
+			"listens only\n# on", "Without these lines the gateway listens only on")
 	p.doc.Text = []byte(strings.TrimLeft(strings.TrimSuffix(text, "\n")+"\n\n"+marker+"\n", "\n"))
 	return p
 }
@@ -71,7 +68,7 @@ const (
 // packageValues returns the settings that a fresh package has.
 func packageValues() config.Config {
 	c := config.Default(nil)
-	c.Gateway.Listen, c.S3.Buckets = "0.0.0.0:8080", "private"
+	c.Gateway.Listen, c.API.RequireToken = "0.0.0.0:8080", true
 	return c
 }
 
@@ -80,7 +77,7 @@ func (p *plan) isFree(path string) bool {
 	if p.decided[path] != "" || p.inEnvironment(path) {
 		return false
 	}
-	return !p.now.IsSet(path) || (path == "gateway.listen" || path == "s3.buckets") &&
+	return !p.now.IsSet(path) || (path == "gateway.listen" || path == "api.require_token") &&
 		p.now.Agrees(packageValues(), path)
 }
 
@@ -139,7 +136,7 @@ func (p *plan) set(path string, want config.Config) {
 		doc, err := p.doc.Set(path, want, commentFor(path))
 		if err == nil {
 			p.doc = doc
-			p.now, err = doc.Read(p.getenv)
+			p.now, err = p.read(doc)
 		}
 		if err != nil {
 			p.conflicts = append(p.conflicts, err)
@@ -188,9 +185,9 @@ func (p *plan) completeFirst() {
 	want.DataDir = p.now.DataDir
 	p.suggest(want, "gateway.listen")
 	if p.system {
-		// The unit's limit for a stop allows for these two.
+		// The unit's limit for a stop allows for these two times.
 		want.DataDir, want.DrainDelay, want.ShutdownTimeout = systemDataDir, drainDelay, shutdownTimeout
-		p.suggest(want, "drain_delay", "shutdown_timeout")
+		p.suggest(want, "drain_delay", "shutdown_timeout", "api.require_token")
 	}
 	p.suggest(want, "data_dir")
 }

@@ -152,8 +152,9 @@ func newTicket(c config.Config, secret []byte) (t ticket, left []string, err err
 		switch {
 		case slices.Contains([]string{"name", "data_dir", "drain_delay", "shutdown_timeout"}, s.Path),
 			isCarried(s.Path):
-		// The new host may have other defaults for these two.
-		case c.Agrees(defaults, s.Path) && s.Path != "gateway.listen" && s.Path != "public_network":
+		// The new host may have other defaults for these three, also after a rollback.
+		case c.Agrees(defaults, s.Path) && s.Path != "gateway.listen" && s.Path != "public_network" &&
+			(s.Path != "s3.buckets" || c.S3.Buckets == ""):
 		case !travels(s) || slices.Contains(local, s.Path):
 			left = append(left, s.Path)
 		default:

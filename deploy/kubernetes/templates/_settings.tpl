@@ -30,6 +30,7 @@ drain_delay: 10s
 shutdown_timeout: 30s
 # A service adds no header.
 api: {behind_balancer: true}
+# buckets and trusted_headers repeat the program's defaults, because the image may be an older one.
 s3:
   buckets: private
   public_url: {{ include "underlay.apiScheme" . }}://{{ include "underlay.name" . }}-api.{{ .Release.Namespace }}.svc:9098

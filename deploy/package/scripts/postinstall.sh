@@ -12,15 +12,20 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	systemctl try-restart underlay.service
 fi
+settings=/etc/underlay/underlay.yaml
+saved=$settings.removed # see preremove.sh
+[ -e "$saved" ] || saved=$settings.rpmsave
 # In a first installation, deb passes no earlier version, and rpm passes 1.
 if [ "${1:-}" = configure ] && [ -z "${2:-}" ] || [ "${1:-}" = 1 ]; then
-	# This is not in the packaged settings, which an upgrade would give to an existing peer.
-	settings=/etc/underlay/underlay.yaml
-	if [ ! -e /var/lib/underlay/cluster ] && grep -qs '^# Settings of this peer' "$settings" &&
-		! grep -q buckets "$settings"; then
+	if [ -e "$saved" ] && [ "$(cat "$settings")" = "$(cat /usr/share/underlay/underlay.yaml)" ]; then
+		mv "$saved" "$settings"
+		echo "restored $settings from before the package was removed"
+	elif grep -qs '^# Settings of this peer' "$settings" &&
+		! grep -Eq 'require_token|admin_token|trust_network' "$settings"; then
+		# This is not in the packaged settings, which an upgrade would give to an existing peer.
 		sed -i '1a\
-# New buckets are private, unless a request or a key chooses on-ipfs. The same on all peers.\
-s3.buckets: private' "$settings"
+# The users of this machine need a credential too. Commands with sudo find the admin token.\
+api.require_token: true' "$settings"
 	fi
 	cat <<-END
 
@@ -35,3 +40,4 @@ s3.buckets: private' "$settings"
 
 	END
 fi
+rm -f "$settings.removed"

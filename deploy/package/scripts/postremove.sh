@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs after a removal. Data, settings and the user stay.
+# Runs after a removal. Data, secrets, a copy of the settings and the user stay.
 set -e
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload

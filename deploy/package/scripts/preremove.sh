@@ -4,6 +4,9 @@
 set -e
 case ${1:-} in
 remove | 0)
+	# rpm renames the settings, and a purge deletes them. postinstall.sh restores this copy.
+	settings=/etc/underlay/underlay.yaml
+	[ ! -e "$settings" ] || cp -pP "$settings" "$settings.removed"
 	if [ -d /run/systemd/system ]; then
 		systemctl disable --now underlay.service underlay-backup.timer
 	fi
