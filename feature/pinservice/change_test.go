@@ -384,8 +384,7 @@ func TestRequestsBelongToTheirAccount(t *testing.T) {
 		}
 	}
 	hers := made["token alice"].id
-	if _, err := r.replace(as(""), hers, Pin{Cid: cidOf(t, 4)}); !errors.Is(err,
-		authz.ErrNeedsAllOwners) {
+	if _, err := r.replace(as(""), hers, Pin{}); !errors.Is(err, authz.ErrNeedsAllOwners) {
 		t.Errorf("an administrator replaces alice's request without all-owners: %v", err)
 	}
 	next, err := r.replace(authz.WithAllOwners(as("")), hers, Pin{Cid: cidOf(t, 4)})
