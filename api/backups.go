@@ -25,6 +25,8 @@ type Backups struct {
 	Job *BackupJob `json:"job,omitempty"`
 	// Filling lists the restores whose content the holders are still fetching.
 	Filling []Filling `json:"filling,omitempty"`
+	// Trial reports that the cluster is the trial of a restore; nil: the peer knows no trials.
+	Trial *bool `json:"trial,omitempty"`
 }
 
 // Snapshot is one backup in a destination.
@@ -90,7 +92,8 @@ type BackupRequest struct {
 	Kind string `json:"kind"`
 	// Only a check and a restore may name a place.
 	BackupPlace
-	// TakeOver lets a backup continue in a destination with snapshots of another cluster.
+	// TakeOver lets a backup continue in a destination with snapshots of another cluster. It lets a
+	// restore replace the backup's cluster, instead of beginning a trial.
 	TakeOver bool `json:"take_over,omitempty"`
 	// Purge makes a backup rewrite all packs with unused blocks, so that those blocks expire.
 	Purge bool `json:"purge,omitempty"`

@@ -114,6 +114,8 @@ type BackupVitals struct {
 	Filling bool `json:"filling,omitempty"`
 	// Unreadable reports that a member cannot read the source of a running restore.
 	Unreadable bool `json:"unreadable,omitempty"`
+	// Trial reports that the cluster is the trial of a restore, and makes no backups.
+	Trial bool `json:"trial,omitempty"`
 }
 
 // Advancing reports whether a long backup explains the age of the last complete one. It has made

@@ -168,7 +168,7 @@ const (
 	AlertSettings    = "settings"    // the members' settings name different numbers of copies
 	AlertMismatch    = "mismatch"    // another setting differs that must agree
 	AlertSplit       = "split"       // a configured peer is not in the cluster, or a peer was refused
-	AlertBackup      = "backup"      // backups are old, failing, damaged, or unreadable for a restore
+	AlertBackup      = "backup"      // backups are old, failing, damaged or unreadable; or a trial
 	AlertPurge       = "purge"       // purges of the CDN fail or wait
 	AlertLinks       = "links"       // running members cannot reach each other
 	AlertElections   = "elections"   // late heartbeats cause many elections

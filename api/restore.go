@@ -9,6 +9,8 @@ type Restored struct {
 	Removed int `json:"removed"` // pins that were not in the backup
 	// Warning names some of the unreadable records that the restore has met, if any.
 	Warning string `json:"warning,omitempty"`
+	// Trial reports that the cluster is a trial now, and leaves the original cluster alone.
+	Trial bool `json:"trial,omitempty"`
 	// Plan is set by a dry run only.
 	Plan *RestorePlan `json:"plan,omitempty"`
 }

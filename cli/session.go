@@ -165,7 +165,8 @@ func (s *Session) explain(err error) error {
 			Message: fmt.Sprintf(noLeaderHelp, s.API.URL())}
 	case response != nil && response.Status == http.StatusConflict:
 		// The peer's error text may advise API parameters. Replace them with the matching flags.
-		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
+		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only",
+			"take-over=true", "--take-over")
 		return errors.New(flags.Replace(err.Error()))
 	case response != nil && response.Status == http.StatusUnauthorized && s.client.Token == "" &&
 		s.client.User == "":

@@ -39,10 +39,23 @@ func (c *Client) RunBackupJob(ctx context.Context, r api.BackupRequest,
 	return last, err
 }
 
-// StopBackupJob stops the running job. Without one, it stops the members from reading the
-// destinations of restores.
+// StopBackupJob stops the running backup, check or prune. It never ends a restore: if there is only
+// a restore, the error has [api.CodeNeedsForce].
 func (c *Client) StopBackupJob(ctx context.Context) error {
-	return c.do(ctx, route("DELETE /backups/jobs"))
+	// A peer that does not know this route would end a restore at DELETE /backups/jobs.
+	return c.do(ctx, route("POST /backups/stop"))
+}
+
+// AbandonRestores stops any running job, and stops the members from reading the destinations of
+// restores. Content that they have not fetched stays missing.
+func (c *Client) AbandonRestores(ctx context.Context) error {
+	return c.do(ctx, route("DELETE /backups/jobs").flag("force", true))
+}
+
+// TakeOver ends the trial of a restore, so that the cluster replaces the original. It is
+// idempotent.
+func (c *Client) TakeOver(ctx context.Context) error {
+	return c.do(ctx, route("POST /backups/take-over"))
 }
 
 // BackupProblems calls f for each problem of the latest job.
@@ -55,6 +68,7 @@ type RestoreOptions struct {
 	Force    bool            // replace existing pins
 	PinsOnly bool            // keep the cluster's keys, names and settings
 	DryRun   bool            // change nothing, and return the plan
+	TakeOver bool            // replace the backup's cluster, instead of beginning a trial
 	Only     api.RestorePart // restore only the selected item
 }
 
@@ -78,5 +92,6 @@ func (c *Client) Restore(ctx context.Context, file io.Reader,
 // addTo adds the options to the query of a request.
 func (o RestoreOptions) addTo(r *request) *request {
 	return r.flag("force", o.Force).flag("pins-only", o.PinsOnly).flag("dry-run", o.DryRun).
-		param("name", o.Only.Name).param("bucket", o.Only.Bucket).param("pin", o.Only.Pin)
+		flag("take-over", o.TakeOver).param("name", o.Only.Name).
+		param("bucket", o.Only.Bucket).param("pin", o.Only.Pin)
 }

@@ -1,11 +1,19 @@
 package peer
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"net/http"
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/restore"
@@ -81,5 +89,34 @@ type Accounts = restore.Accounts
 func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (api.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
 		RuleProviders: []restore.RuleProvider{denylist.RuleProvider{}, p.ipns, p.settings},
-		Now:           p.Now}, r)
+		Members:       p.members, Now: p.Now}, r)
 }
+
+// TakeOver ends the trial of a restore, see package trial. It does nothing in any other cluster.
+func (p *Peer) TakeOver(ctx context.Context) error {
+	authz.Describe(ctx, "take over from the original cluster")
+	mark, err := trial.Read(ctx, p.consensus)
+	if err != nil || mark.Revision == 0 {
+		return err
+	}
+	if unfinished, err := restore.IsUnfinished(ctx, p.consensus, p.Now()); err != nil || unfinished {
+		return cmp.Or(err, errRestoring)
+	}
+	// The names are signed first, so that an interrupted take-over leaves the trial and its alert.
+	announce, err := p.ipns.Outrank(authz.AsOperator(ctx), mark.Value.Taken)
+	if err != nil {
+		return err
+	}
+	if err := records.Commit(ctx, p.consensus, trial.EndOp(mark)); err != nil {
+		return fmt.Errorf("end the trial: %w", err)
+	}
+	// The announcements check for a trial in this peer's applied state.
+	if err := p.consensus.Barrier(ctx); err != nil {
+		return err
+	}
+	announce()
+	return nil
+}
+
+var errRestoring = httperr.With(http.StatusConflict, errors.New("a restore has not ended; wait "+
+	"for it, or repeat it if it was interrupted"))

@@ -156,7 +156,7 @@ func (p *Peer) LeaderTasks() []leadertask.Task {
 		p.ipns.RepublishTask(), p.pinset.ExpiryTask(), p.secrets.RotationTask(),
 		p.mover.LeaderTask(p.consensus.Leads), p.adoptCopiesTask(), p.finishUpgradeTask(),
 		p.Audit().TrimTask(), p.ipns.RecordNodesTask(), p.ipns.DeliveryTask(), p.lead.LeaderTask(),
-		files.RemotePinTask(p.node, p.keys, p.files.Root, p.logger),
+		files.RemotePinTask(p.node, p.consensus, p.keys, p.files.Root, p.logger),
 	}
 }
 

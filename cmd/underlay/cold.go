@@ -78,8 +78,8 @@ func (d *daemon) coldKeyCheck() func(context.Context) error {
 
 // openColdStores adds the stores in the members' places to the overview and to the metrics.
 func (d *daemon) openColdStores() {
-	o := coldstores.Options{Members: d.peer, Cluster: d.peer.ColdCluster,
-		Overview: d.overview.Overview, Latest: d.overview.Latest}
+	o := coldstores.Options{Members: d.peer, State: d.peer.Replicated(),
+		Cluster: d.peer.ColdCluster, Overview: d.overview.Overview, Latest: d.overview.Latest}
 	if own := d.peer.Options().Cold; own != nil {
 		o.Place = own.Place
 	}

@@ -393,7 +393,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: prod}
             exp_annotations:
-              summary: "The backups of cluster prod are failing, overdue, damaged or unreadable."
+              summary: "The backups of cluster prod are off, failing, overdue, damaged or unreadable."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#backups-need-attention
   - name: UnderlayAnnouncingBehind
     interval: 1m

@@ -160,7 +160,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The backups of cluster {{ $labels.cluster }} are failing, overdue, damaged or unreadable."
+          summary: "The backups of cluster {{ $labels.cluster }} are off, failing, overdue, damaged or unreadable."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#backups-need-attention
       - alert: UnderlayAnnouncingBehind
         expr: |

@@ -856,7 +856,7 @@ paths:
                 kind: { type: string, enum: [backup, check, prune, restore] }
                 from: { type: string, description: "For a check or a restore, as in /backups/snapshots." }
                 s3: { type: object, additionalProperties: { type: string } }
-                take_over: { type: boolean, description: Lets a backup continue after snapshots of another cluster. }
+                take_over: { type: boolean, description: "Lets a backup continue after snapshots of another cluster. Lets a restore replace the original cluster, instead of beginning a trial." }
                 purge: { type: boolean, description: "Lets a backup write all packs with unused blocks again, so that those expire." }
                 dry_run: { type: boolean, description: Makes a prune or a restore only report what it would do. }
                 snapshot: { type: string, description: "The start of an ID, for a restore. Absent: the latest." }
@@ -875,9 +875,29 @@ paths:
         "409": { $ref: "#/components/responses/Error" }
     delete:
       operationId: stopBackupJob
-      summary: Stop the running job. If none runs, stop the peers from fetching the content of a restore.
+      summary: Stop the running backup, check or prune.
+      parameters:
+        - { name: force, in: query, schema: { type: boolean }, description: Also abandon all restores. Content that the peers have not fetched stays missing. }
       responses:
         "204": { description: It is stopped. }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /backups/stop:
+    post:
+      operationId: stopBackup
+      summary: Like `DELETE /backups/jobs`, but no peer of any release abandons a restore without `force`.
+      parameters:
+        - { name: force, in: query, schema: { type: boolean } }
+      responses:
+        "204": { description: It is stopped. }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /backups/take-over:
+    post:
+      operationId: takeOver
+      summary: End the trial of a restore, so that this cluster replaces the original.
+      responses:
+        "204": { description: The cluster is no trial. }
         "409": { $ref: "#/components/responses/Error" }
   /backups/missing:
     post:
@@ -973,6 +993,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/RestoreForce"
         - $ref: "#/components/parameters/RestorePinsOnly"
+        - $ref: "#/components/parameters/RestoreTakeOver"
         - $ref: "#/components/parameters/RestoreDryRun"
         - $ref: "#/components/parameters/RestoreName"
         - $ref: "#/components/parameters/RestoreBucket"
@@ -997,6 +1018,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/RestoreForce"
         - $ref: "#/components/parameters/RestorePinsOnly"
+        - $ref: "#/components/parameters/RestoreTakeOver"
         - $ref: "#/components/parameters/RestoreName"
         - $ref: "#/components/parameters/RestoreBucket"
         - $ref: "#/components/parameters/RestorePin"
@@ -1608,6 +1630,11 @@ components:
       in: query
       description: Restore the pins only. All other resources stay, and keep their content.
       schema: { type: boolean, default: false }
+    RestoreTakeOver:
+      name: take-over
+      in: query
+      description: Replace the original cluster. Otherwise the backup of another cluster begins a trial.
+      schema: { type: boolean }
     RestoreDryRun:
       name: dry-run
       in: query
@@ -1801,6 +1828,7 @@ components:
         check: { $ref: "#/components/schemas/BackupCheck" }
         job: { $ref: "#/components/schemas/BackupJob" }
         filling: { type: array, items: { $ref: "#/components/schemas/Filling" } }
+        trial: { type: boolean, description: The cluster is the trial of a restore. }
     Snapshot:
       type: object
       required: [id, taken, roots, bytes, written, lacking, complete]
@@ -2194,6 +2222,7 @@ components:
         pins: { type: integer }
         removed: { type: integer }
         warning: { type: string, description: Names some of the unreadable records. }
+        trial: { type: boolean, description: "The cluster is a trial now, until `POST /backups/take-over`." }
         plan: { $ref: "#/components/schemas/RestorePlan" }
     RestorePlan:
       type: object
@@ -2328,6 +2357,7 @@ components:
             old_secret: { type: boolean, description: The backups still need a secret from before a rotation. }
             filling: { type: boolean, description: The holders are fetching the content of a restore. }
             unreadable: { type: boolean, description: A member cannot read the source of that restore. }
+            trial: { type: boolean, description: "The cluster is the trial of a restore, and makes no backups." }
         alerts:
           type: array
           description: Problems, the worst first.

@@ -16,6 +16,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/folder"
@@ -259,9 +260,9 @@ func (r *run) prune(ctx context.Context, repo *repository.Repository, expected s
 }
 
 // checkAll reads a whole destination. It marks damaged files in the destination only if that is the
-// configured one, and this cluster may continue its snapshots.
+// configured one, and this cluster may continue its snapshots and is no trial.
 func (r *run) checkAll(ctx context.Context, repo *repository.Repository) error {
-	if !r.isConfigured(r.job.Where) {
+	if !r.isConfigured(r.job.Where) || trial.Check(ctx, r.state) != nil {
 		return r.check(ctx, repo, repository.Check{})
 	}
 	all, err := repo.Snapshots(ctx)

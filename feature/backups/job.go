@@ -86,6 +86,7 @@ type restoreResult struct {
 	Pins    int    `json:"pins"`
 	Removed int    `json:"removed"`
 	Warning string `json:"warning,omitempty"`
+	Trial   bool   `json:"trial,omitempty"`
 }
 
 // newJob returns the job for a request of the caller in ctx.
@@ -124,7 +125,7 @@ func (j *job) toAPI() api.BackupJob {
 		Check: (*api.BackupCheck)(j.Check), ProblemCount: j.ProblemCount, Warning: j.Warning}
 	if r := j.Restored; r != nil {
 		shown.Restored = &api.Restored{Values: r.Values, Pins: r.Pins, Removed: r.Removed,
-			Warning: r.Warning}
+			Warning: r.Warning, Trial: r.Trial}
 	}
 	for _, p := range j.Problems {
 		shown.Problems = append(shown.Problems, api.BackupProblem(p))

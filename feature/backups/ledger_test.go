@@ -173,7 +173,8 @@ func TestRequestsThatWouldBeIgnoredAreRefused(t *testing.T) {
 		{Kind: "copy"}:                                                      false,
 		{Kind: api.JobCheck, Unverified: true}:                              false,
 		{Kind: api.JobBackup, BackupPlace: place("/to")}:                    false,
-		{Kind: api.JobRestore, TakeOver: true}:                              false,
+		{Kind: api.JobRestore, TakeOver: true}:                              true,
+		{Kind: api.JobRestore, TakeOver: true, PinsOnly: true}:              false,
 		{Kind: api.JobCheck, BackupPlace: place("relative")}:                false,
 		{Kind: api.JobCheck, BackupPlace: place("s3://key:secret@to/")}:     false,
 	} {

@@ -80,8 +80,9 @@ func (at location) advice(place string) string {
 // of b.dir.
 func (b *Backups) repositoryIn(f folder.Folder, place, dir string,
 	l ledger) *repository.Repository {
-	return repository.New(repository.Options{Folder: f, HighLatency: folder.IsBucket(place),
-		Dir: filepath.Join(b.dir, dir), Secrets: b.peer.Secrets(), Now: b.peer.Now, Logger: b.o.Logger,
+	return repository.New(repository.Options{Folder: trialFolder{f, b.state},
+		HighLatency: folder.IsBucket(place), Dir: filepath.Join(b.dir, dir),
+		Secrets: b.peer.Secrets(), Now: b.peer.Now, Logger: b.o.Logger,
 		Authenticated: l.authenticatedRange(), UnrecordedDamage: l.UnrecordedDamage})
 }
 

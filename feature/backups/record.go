@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -193,11 +194,12 @@ func (b *Backups) sourcesOp(r records.Record[sourceList], edited []restoreSource
 // It does not read the destination.
 func (b *Backups) Status(ctx context.Context) (api.Backups, error) {
 	r, err := b.read(ctx)
+	mark, unknown := trial.Read(consensus.WithStale(ctx), b.state) // the read has caught up
 	settings := b.o.Settings()
 	status := api.Backups{To: settings.To, Every: settings.Every.Seconds(),
 		Latest: apiSnapshot(r.Latest), Place: r.Place, OwnDisk: r.OwnDisk, Failure: r.Failure,
 		FailingSince: r.FailingSince, Check: (*api.BackupCheck)(r.Check),
-		OldSecret: b.hasRotated(r.ledger)}
+		OldSecret: b.hasRotated(r.ledger), Trial: new(mark.Revision > 0)}
 	if s := apiSnapshot(r.Complete); s != nil && s.Complete {
 		status.Complete, status.OldSecret = s, status.OldSecret || b.isOldSecret(s.SecretMark)
 	}
@@ -207,7 +209,7 @@ func (b *Backups) Status(ctx context.Context) (api.Backups, error) {
 	for _, s := range r.sources {
 		status.Filling = append(status.Filling, s.toAPI())
 	}
-	return status, err
+	return status, cmp.Or(err, unknown)
 }
 
 // apiSnapshot converts a stored summary for the API. It recomputes whether the snapshot is

@@ -1,12 +1,14 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/restore"
@@ -32,13 +34,23 @@ func (b *Backups) routes() []access.Route {
 		{Pattern: "POST /backups/jobs", Row: start, Handle: b.serveJob},
 		{Pattern: "POST /backups/missing", Row: start, Handle: b.serveMissing},
 		{Pattern: "DELETE /backups/jobs", Row: stop, Handle: rest.NoContent(b.serveStop)},
+		{Pattern: "POST /backups/stop", Row: stop, Handle: rest.NoContent(b.serveStop)},
+		{Pattern: "POST /backups/take-over", Row: stop, Handle: rest.NoContent(b.serveTakeOver)},
 		{Pattern: "GET /backups/problems", Row: read, Handle: b.serveProblems, Forwarded: true},
 	}
 }
 
 func (b *Backups) serveStatus(r *http.Request) (any, error) { return b.Status(r.Context()) }
 
-func (b *Backups) serveStop(r *http.Request) error { return b.stop(r.Context()) }
+func (b *Backups) serveStop(r *http.Request) error {
+	force, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("force"), "false"))
+	if err != nil {
+		return fault.Errorf(http.StatusBadRequest, "the parameter force must be true or false")
+	}
+	return b.stop(r.Context(), force)
+}
+
+func (b *Backups) serveTakeOver(r *http.Request) error { return b.takeOver(r.Context()) }
 
 func (b *Backups) serveSnapshots(r *http.Request) (any, error) {
 	var at api.BackupPlace
@@ -89,6 +101,9 @@ func (b *Backups) streamJob(w http.ResponseWriter, r *http.Request, body api.Bac
 				return err
 			}
 			return emit(planned)
+		}
+		if err := b.checkTrialSupported(ctx, *j); err != nil {
+			return err
 		}
 		id, err := b.startWhenFree(ctx, j, emit)
 		if err != nil {

@@ -51,7 +51,7 @@ func (r *run) restoreOnce(ctx context.Context, repo *repository.Repository, j *j
 	}
 	snapshot := all[chosen]
 	r.edit(func(j *job) { j.Snapshot, j.Older = &snapshot.Summary, chosen < len(all)-1 })
-	how := r.restoreRequest(r.job.jobRequest)
+	how := r.restoreRequest(r.job.jobRequest, r.before, snapshot)
 	how.Resumed = j.Began
 	how.OnChecked = func(context.Context) error { return r.begin(ctx, snapshot) }
 	done, err := r.restoreState(j.asStarter(ctx), repo, all[chosen:], how,
@@ -59,15 +59,15 @@ func (r *run) restoreOnce(ctx context.Context, repo *repository.Repository, j *j
 	if err != nil {
 		return err
 	}
-	result := &restoreResult{done.Values, done.Pins, done.Removed, done.Warning}
+	result := &restoreResult{done.Values, done.Pins, done.Removed, done.Warning, done.Trial}
 	return r.save(ctx, func(now *backupState) {
 		// Store the restore's result in the same commit that marks its source as Committed.
 		now.Job.Restored = result
 		if s := now.sourceByID(j.ID); s != nil {
 			s.Committed = true
 		}
-		if !r.partial() && now.checkOwn(j.Place, all) != nil {
-			r.inheritChain(now, all)
+		if !j.partial() {
+			r.inheritChain(now, j.Place, r.ownDisk(), all)
 		}
 	})
 }
@@ -99,17 +99,20 @@ func chooseSnapshot(ctx context.Context, repo *repository.Repository,
 // After a restore from the configured destination, it delays the next scheduled backup by one
 // interval. The delay lets the original cluster, if it still runs, write the next snapshot and so
 // keep the destination.
-func (r *run) inheritChain(now *backupState, all []repository.Snapshot) {
-	s, latest := r.o.Settings(), all[len(all)-1]
+func (b *Backups) inheritChain(now *backupState, place, ownDisk string, all []repository.Snapshot) {
+	if now.checkOwn(place, all) == nil {
+		return
+	}
+	s, latest := b.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}
-	if samePlace(r.job.Place, s.To) {
-		now.NotBefore = r.peer.Now().Add(s.Every)
+	if samePlace(place, s.To) {
+		now.NotBefore = b.peer.Now().Add(s.Every)
 		now.Failure, now.Latest, now.Complete, now.Place = "", &latest.Summary, nil, s.To
-		now.OwnDisk, now.Secret = r.ownDisk(), r.peer.Secrets().Mark()
+		now.OwnDisk, now.Secret = ownDisk, b.peer.Secrets().Mark()
 	}
 }
 
-func (r *run) partial() bool { return r.job.PinsOnly || r.job.Only != restorePart{} }
+func (r jobRequest) partial() bool { return r.PinsOnly || r.Only != restorePart{} }
 
 // asStarter returns the context in which the audit log attributes a restore's changes to the
 // account that started it.
@@ -126,15 +129,19 @@ func (r *run) begin(ctx context.Context, snapshot repository.Snapshot) error {
 		now.renewKey(now.Job.Place, now.Job.Where)
 		if j := now.Job; now.sourceByID(j.ID) == nil {
 			now.sources = append(now.sources, restoreSource{ID: j.ID, Where: j.Where, Place: j.Place,
-				Snapshot: snapshot.ID, Since: j.Started, Peer: j.Peer, Partial: r.partial(),
+				Snapshot: snapshot.ID, Since: j.Started, Peer: j.Peer, Partial: j.partial(),
 				After: r.state.Status().Applied})
 		}
 	})
 }
 
-func (b *Backups) restoreRequest(r jobRequest) peer.RestoreRequest {
+// restoreRequest returns the request that restores the snapshot s. The ledger recognizes the
+// cluster's own snapshots even after all members were replaced.
+func (b *Backups) restoreRequest(r jobRequest, l ledger,
+	s repository.Snapshot) peer.RestoreRequest {
+	own := s.ID == l.Continues || l.Cluster != "" && s.Cluster == l.Cluster
 	return peer.RestoreRequest{Force: r.Force, PinsOnly: r.PinsOnly, Only: api.RestorePart(r.Only),
-		DryRun: r.DryRun, Accounts: b.o.Accounts}
+		DryRun: r.DryRun, TakeOver: r.TakeOver, Own: own, Accounts: b.o.Accounts}
 }
 
 // restoreState downloads the state in the snapshot from[0], checks it, and restores it. The rest of
@@ -142,7 +149,8 @@ func (b *Backups) restoreRequest(r jobRequest) peer.RestoreRequest {
 func (b *Backups) restoreState(ctx context.Context, repo *repository.Repository,
 	from []repository.Snapshot, how peer.RestoreRequest, warn func(string)) (api.Restored, error) {
 	snapshot := from[0]
-	state, err := repo.State(ctx, snapshot, !how.DryRun)
+	// A trial has no mark yet, and must not record damage in the destination either.
+	state, err := repo.State(ctx, snapshot, !how.DryRun && (how.Own || how.TakeOver))
 	if err != nil {
 		return api.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backup ls\" lists "+
 			"others for --snapshot", snapshot.ID, err)
@@ -183,7 +191,8 @@ func (b *Backups) plan(ctx context.Context, j *job) (api.BackupJob, error) {
 		}
 		return api.BackupJob{}, explain(seen.Place, err)
 	}
-	done, err := b.restoreState(ctx, repo, all[chosen:], b.restoreRequest(j.jobRequest), j.warn)
+	how := b.restoreRequest(j.jobRequest, now.ledger, all[chosen])
+	done, err := b.restoreState(ctx, repo, all[chosen:], how, j.warn)
 	j.State, j.Place, j.Snapshot = api.JobDone, seen.Place, &all[chosen].Summary
 	j.Peer, j.PeerName = b.peer.ID().String(), b.peer.Options().Name
 	j.Started, j.Updated = b.peer.Now().UTC(), b.peer.Now().UTC()
@@ -214,8 +223,9 @@ func (b *backupState) resumedBy(j *job) *job {
 }
 
 // resume lets the members continue to read the content of an earlier restore, with the access key
-// of the given location.
-func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
+// of the given request. If that request takes over, it ends the trial of the earlier restore.
+func (b *Backups) resume(ctx context.Context, earlier *job, request jobRequest) error {
+	at := request.Where
 	f, seen, err := b.openWithSnapshot(ctx, snapshotQuery{at, earlier.Snapshot.ID})
 	if err != nil {
 		return err
@@ -224,11 +234,17 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 	if err := repo.CheckRoots(ctx, earlier.Snapshot.ID); err != nil {
 		return explain(seen.Place, err)
 	}
+	if request.TakeOver {
+		if err := b.takeOver(ctx); err != nil {
+			return err
+		}
+	}
 	authz.Describe(ctx, "resume the restore at %s", earlier.Place)
 	return b.change(ctx, func(r *backupState) error {
 		r.renewKey(earlier.Place, at)
 		if j := r.jobByID(earlier.ID); j != nil {
 			j.State, j.Error, j.Status = api.JobDone, "", 0
+			j.Restored.Trial = j.Restored.Trial && !request.TakeOver
 		}
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/pins"
@@ -107,10 +108,10 @@ func (s *scheduler) evaluateLatest(ctx context.Context) {
 }
 
 // due reports whether a backup should start. A rotation of the secret makes a backup due even
-// without a schedule.
+// without a schedule. No backup is due in a trial.
 func (b *Backups) due(ctx context.Context, l ledger) bool {
 	settings, now := b.o.Settings(), b.peer.Now()
-	if settings.To == "" || l.running() ||
+	if settings.To == "" || l.running() || trial.Check(consensus.WithStale(ctx), b.state) != nil ||
 		now.Before(l.NotBefore) && l.NotBefore.Sub(now) <= max(settings.Every, maxRetryPause) {
 		return false
 	}

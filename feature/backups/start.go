@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,13 +14,18 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-var errBusy = errors.New("another job is running")
+var (
+	errBusy     = errors.New("another job is running")
+	errAbandons = httperr.NeedsForce(errors.New("only a restore is in progress; use force=true to " +
+		"abandon it, and content that the peers have not fetched stays missing"))
+)
 
 // checkRequest refuses a request with a field that the requested kind of job does not use.
 func checkRequest(r api.BackupRequest) error {
@@ -35,7 +39,8 @@ func checkRequest(r api.BackupRequest) error {
 		used.BackupPlace = r.BackupPlace
 	case api.JobRestore:
 		used = r
-		used.TakeOver, used.Purge = false, false
+		used.Purge = false
+		used.TakeOver = r.TakeOver && !r.PinsOnly && r.Only.IsZero()
 	default:
 		return fault.Errorf(http.StatusBadRequest,
 			"kind must be backup, check, prune or restore, is %q", r.Kind)
@@ -60,10 +65,13 @@ func checkPlace(p api.BackupPlace) error {
 	return nil
 }
 
+// writes reports whether a job is a backup or a prune, which change the destination.
+func (j *job) writes() bool { return j.Kind == api.JobBackup || j.Kind == api.JobPrune }
+
 // assign chooses the member that runs a job.
 func (b *Backups) assign(ctx context.Context, l ledger, j *job) (err error) {
 	var w probeReply
-	if j.Kind == api.JobBackup || j.Kind == api.JobPrune {
+	if j.writes() {
 		w, err = b.chooseWriter(ctx, l, j.TakeOver)
 	} else {
 		var all []probeReply
@@ -87,6 +95,11 @@ func (j *job) snapshotPrefix() string {
 // error.
 func (b *Backups) start(ctx context.Context, l ledger, j *job,
 	precondition func(ledger) error) error {
+	if j.writes() {
+		if err := trial.Check(ctx, b.state); err != nil {
+			return err
+		}
+	}
 	if err := b.assign(ctx, l, j); err != nil {
 		if errors.Is(err, errSnapshotsGone) {
 			b.commitListing(ctx, l, l.Place, nil)
@@ -132,7 +145,7 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 		}
 		switch earlier := r.resumedBy(j); {
 		case earlier != nil:
-			return earlier.ID, b.resume(ctx, earlier, j.Where)
+			return earlier.ID, b.resume(ctx, earlier, j.jobRequest)
 		case !r.running() || j.preempts(r.Job):
 			switch err = b.start(ctx, r.ledger, j, nil); {
 			case errors.Is(err, errBusy):
@@ -209,27 +222,34 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 	})
 }
 
-// stop stops the running job. If no job runs, it removes all sources, so that the members stop
-// reading the content of earlier restores.
-func (b *Backups) stop(ctx context.Context) error {
+// stop stops the running backup, check or prune. With force it stops a running restore too, and
+// removes all sources, so that the members no longer read the content of any restore.
+func (b *Backups) stop(ctx context.Context, force bool) error {
 	authz.Describe(ctx, "stop a backup job or a restore")
 	return b.change(ctx, func(r *backupState) error {
-		switch {
-		case r.running():
-			r.Job.finish(api.JobStopped, b.peer.Now())
-			r.NotBefore = b.peer.Now().Add(cmp.Or(b.o.Settings().Every, maxRetryPause))
-			r.sources = slices.DeleteFunc(r.sources, func(s restoreSource) bool { return s.ID == r.Job.ID })
-		case len(r.sources) > 0:
-			for _, s := range r.sources {
-				r.setShortfall(s.ID, shortfall{Status: http.StatusConflict,
-					Error: "\"underlay backup stop\" has ended the restore before all copies were made"})
-			}
-			r.sources = nil
-		default:
-			return httperr.With(http.StatusConflict, errors.New("no job is running"))
-		}
-		return nil
+		return r.stop(force, b.peer.Now(), cmp.Or(b.o.Settings().Every, maxRetryPause))
 	})
+}
+
+// stop implements Backups.stop. After a stopped job, the schedule waits for the given pause.
+func (b *backupState) stop(force bool, now time.Time, pause time.Duration) error {
+	switch {
+	case !b.running() && len(b.sources) == 0:
+		return httperr.With(http.StatusConflict, errors.New("no job is running"))
+	case !force && (!b.running() || b.Job.Kind == api.JobRestore):
+		return errAbandons
+	case b.running():
+		b.Job.finish(api.JobStopped, now)
+		b.NotBefore = now.Add(pause)
+	}
+	if force {
+		for _, s := range b.sources {
+			b.setShortfall(s.ID, shortfall{Status: http.StatusConflict,
+				Error: "\"underlay backup stop --force\" has ended the restore before all copies were made"})
+		}
+		b.sources = nil
+	}
+	return nil
 }
 
 // StartBackup starts a backup for the caller in ctx, and does not wait for it. The job outlives

@@ -82,9 +82,12 @@ func alertsOf(o *api.Overview) (found []api.Alert) {
 	if b.Unreadable {
 		add("The backup of a restore is damaged or archived, or a member cannot read it.",
 			"\"underlay backup ls PLACE\" has the reason. Make the backup readable again, or give up "+
-				"its remaining content with \"underlay backup stop\".")
+				"its remaining content with \"underlay backup stop --force\".")
 	}
-	if !b.Destination {
+	if b.Trial {
+		add(human.Trial, human.TakeOver)
+	}
+	if b.Trial || !b.Destination {
 		return found
 	}
 	last := "There is no complete backup."
@@ -137,7 +140,7 @@ func (b *Backups) Health(ctx context.Context) *api.BackupVitals {
 		return nil
 	}
 	v := &api.BackupVitals{Destination: s.To != "", Failing: s.Failure != "",
-		OwnDisk: s.OwnDisk, OldSecret: s.OldSecret}
+		OwnDisk: s.OwnDisk, OldSecret: s.OldSecret, Trial: *s.Trial}
 	if v.Destination {
 		v.Every = s.Every
 	}

@@ -6,6 +6,13 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
+// Trial describes the trial of a restore, and TakeOver says how it ends.
+const (
+	Trial = "This cluster is a trial of a restore: it makes no backups, publishes no names, orders " +
+		"no certificates and purges no CDN."
+	TakeOver = "If the original cluster is gone for good, run \"underlay take-over\"."
+)
+
 // Backup says how old the last complete backup is, or why there is none. It returns "" if the
 // overview does not know, and for a lone volunteer without a destination.
 func Backup(o api.Overview) string {
@@ -29,6 +36,8 @@ func lastBackup(o api.Overview) string {
 		text = "There is no complete backup"
 	}
 	switch {
+	case b.Trial:
+		return "A trial makes no backups."
 	case !b.Destination && o.Answering() < len(o.Peers):
 		return text + ", and no peer that answers has the setting backup.to."
 	case !b.Destination:

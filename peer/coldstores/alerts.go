@@ -7,14 +7,17 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/overview"
 )
 
 // Section returns the part of the cold packs in the overview.
 func (s *Stores) Section() overview.Section {
-	return overview.Section{Summarize: alerts, Report: func(_ context.Context, v *api.Vitals) {
-		if v.Cold != nil {
+	return overview.Section{Summarize: alerts, Report: func(ctx context.Context, v *api.Vitals) {
+		// The stores that a trial does not use may be those of the original cluster.
+		if v.Cold != nil && trial.Check(consensus.WithStale(ctx), s.o.State) == nil {
 			v.Cold.Unused = s.Unused()
 		}
 	}}

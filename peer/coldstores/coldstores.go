@@ -2,8 +2,9 @@
 // no member uses. It serves "underlay cold", and adds the alerts of cold packs to the overview.
 //
 // Promise: a store is removed only while every member answers and names another store as its own,
-// and every pin has a copy. Without a request, the places are listed once a day and after a change
-// of the members' stores, and only by the leader.
+// and every pin has a copy. A trial removes none, because the original cluster's stores look like
+// its own. Without a request, the places are listed once a day and after a change of the members'
+// stores, and only by the leader.
 //
 // Start reading at [Stores.List]; remove.go has the refusals, and alerts.go the alerts.
 package coldstores
@@ -23,6 +24,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/leadertask"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
@@ -42,6 +44,7 @@ const (
 // Options configure the Stores.
 type Options struct {
 	Members link.Members
+	State   records.State
 	Place   *cold.Place   // of this peer; nil: it has none
 	Cluster func() string // returns the name that marks this cluster's stores
 	// Overview makes an overview. Latest returns the last one, or the zero value.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -38,6 +39,9 @@ func (s *Stores) Remove(ctx context.Context, id string, force bool) error {
 }
 
 func (s *Stores) removeEverywhere(ctx context.Context, id string, force bool) error {
+	if err := trial.Check(ctx, s.o.State); err != nil {
+		return err
+	}
 	o, err := s.checkCluster(ctx, id)
 	if err != nil {
 		return err

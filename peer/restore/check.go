@@ -41,6 +41,9 @@ func (j *job) check(ctx context.Context) error {
 		return err
 	}
 	j.startIndex = j.State.Applied()
+	if err := j.decideTrial(ctx); err != nil {
+		return err
+	}
 	switch {
 	case j.Only.Missing && j.Summary.Stock:
 		return refuse(http.StatusBadRequest, "the file is no backup of underlay, and has no claims")
@@ -55,6 +58,9 @@ func (j *job) check(ctx context.Context) error {
 		return err
 	}
 	mustBeEmpty := !j.Force && !j.Resumed && j.Only.IsZero()
+	if mustBeEmpty && j.TakeOver && len(j.trialOps) > 0 {
+		return errAlreadyTrial
+	}
 	if mustBeEmpty {
 		err := pins.EachSaved(ctx, j.State, func(backup.Pin) error { return errNotEmpty })
 		if err != nil {
@@ -83,6 +89,9 @@ func (j *job) checkRequest() error {
 	if err := j.checkOneSelection(); err != nil {
 		return err
 	}
+	if j.TakeOver && !j.isWhole() {
+		return refuse(http.StatusBadRequest, "take-over applies only to the restore of a whole cluster")
+	}
 	if j.Force && !j.Summary.Stock && !j.Summary.Sorted {
 		return refuse(http.StatusBadRequest, "%w: its pins are not in order", backup.ErrDamaged)
 	}
@@ -107,7 +116,7 @@ func (j *job) collectRules(ctx context.Context) error {
 			providers = append(providers, k)
 		}
 	}
-	from := Source{Only: j.Only, Force: j.Force, Taken: j.Summary.Taken,
+	from := Source{Only: j.Only, Force: j.Force, Taken: j.Summary.Taken, Trial: j.isTrial,
 		Values: j.savedValues, Unseal: j.unseal, Report: j.report}
 	for _, k := range providers {
 		r, err := k.RestoreRules(authz.AsOperator(ctx), from)

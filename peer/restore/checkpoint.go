@@ -71,8 +71,9 @@ func (j *job) loadCheckpoint(ctx context.Context) error {
 	return nil
 }
 
+// saveCheckpoint makes the restore's first commit, which also begins or ends a trial.
 func (j *job) saveCheckpoint(ctx context.Context) error {
-	err := records.Commit(ctx, j.State, j.checkpointOp(j.lastKey))
+	err := records.Commit(ctx, j.State, append(j.trialOps, j.checkpointOp(j.lastKey))...)
 	if err != nil {
 		return fmt.Errorf("begin the restore: %w", err)
 	}

@@ -8,6 +8,7 @@
 // "The file" is the backup file, which has the values and then the pins. A saved value or pin is
 // the backup's, and a current one is the cluster's. The merge walks both in key order and commits
 // the differences. Here a resource is a record that can own claims, such as a bucket or a name.
+// A trial is a cluster that must not harm the one whose backup it has restored, see package trial.
 // Force is the request's permission to replace existing pins and values.
 //
 // Promise: a restore makes all checks before its first change. It reverts no lock, denial,

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -32,6 +33,13 @@ type Request struct {
 	// PinsOnly restores only pins. The replicated values stay unchanged, and so do all resources.
 	PinsOnly bool
 	Accounts Accounts
+
+	// TakeOver lets the cluster replace the one that made the backup. Without it, the whole backup of
+	// another cluster makes this one a trial, see package trial.
+	TakeOver bool
+	// Own says that the caller knows the backup to be this cluster's. A restore also recognizes that
+	// by a member that the backup and the cluster have in common.
+	Own bool
 
 	// DryRun makes all checks, changes nothing, and returns the plan.
 	DryRun bool
@@ -64,11 +72,18 @@ type Secrets interface {
 	Accept(ctx context.Context, proof []byte) (ours bool, err error)
 }
 
+// Members has the methods of package members that a restore needs.
+type Members interface {
+	Upgrade(context.Context) (api.Upgrade, error)
+	FinishUpgrade(context.Context) error
+}
+
 // Cluster has the components of a peer that a restore needs.
 type Cluster struct {
 	State   *consensus.Consensus
 	Pins    *pins.Pinset
 	Secrets Secrets
+	Members Members
 	Now     func() time.Time // the cluster's time, from all members' clocks
 	// RuleProviders lists the providers that are not a pins.Resource, such as the denylist.
 	RuleProviders []RuleProvider
@@ -82,11 +97,14 @@ func Run(ctx context.Context, c Cluster, r Request) (api.Restored, error) {
 	if err := j.check(ctx); err != nil {
 		return api.Restored{}, err
 	}
+	if err := j.finishUpgradeForTrial(ctx); err != nil {
+		return api.Restored{}, err
+	}
 	if r.DryRun {
 		if err := j.copy(ctx); err != nil {
 			return api.Restored{}, err
 		}
-		j.result.Plan = j.plan.toAPI()
+		j.result.Plan, j.result.Trial = j.plan.toAPI(), j.isTrial
 		return j.result, nil
 	}
 	err := j.apply(ctx)
@@ -94,6 +112,7 @@ func Run(ctx context.Context, c Cluster, r Request) (api.Restored, error) {
 		err = fmt.Errorf("restored %d values and %d pins; repeating is safe: %w", j.result.Values,
 			j.result.Pins, err)
 	}
+	j.result.Trial = j.isTrial
 	return j.result, err
 }
 
@@ -118,6 +137,9 @@ type job struct {
 	part *Part
 	// pin is the saved pin that Request.Only selects, without the claims of resources, or nil.
 	pin *backup.Pin
+	// isTrial is set if the cluster is a trial after this restore. trialOps begin or end the trial.
+	isTrial  bool
+	trialOps []pinset.Op
 
 	// Only the goroutine that commits uses the following fields.
 

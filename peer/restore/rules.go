@@ -39,6 +39,8 @@ type Source struct {
 	Only  api.RestorePart
 	Force bool
 	Taken time.Time
+	// Trial is set if the cluster is a trial after the restore, see package trial.
+	Trial bool
 	// Values calls f with the saved values of the given spaces, ordered by key. Each call reads the
 	// file up to the last of these spaces.
 	Values func(spaces []string, f func(key string, data []byte) error) error

@@ -26,7 +26,7 @@ func parameters() []string {
 		"layout", "limit", "local", "mode", "name", "name-prefix", "no-pin", "nocopy", "origins",
 		"cid-profile", "pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
-		"shard-size", "since", "stream-channels", "type",
+		"shard-size", "since", "stream-channels", "take-over", "type",
 		"name-roots", "no-pins", "user-allocations", "wrap-with-directory", "all-owners",
 	}
 }

@@ -29,6 +29,9 @@ func RestoreParams(r *http.Request) (how peer.RestoreRequest, err error) {
 	if how.PinsOnly, err = boolParam(r, "pins-only"); err != nil {
 		return how, err
 	}
+	if how.TakeOver, err = boolParam(r, "take-over"); err != nil {
+		return how, err
+	}
 	how.DryRun, err = boolParam(r, "dry-run")
 	return how, err
 }

@@ -195,7 +195,7 @@ func (m *manual) backups(p *docs.Page) {
 	snapshot := h.sh("sudo underlay backup ls 2>/dev/null | awk 'NR == 2 {printf $1}'")
 	h.sh(strings.Replace(p.Take("restore --missing"), "ID", snapshot, 1))
 
-	h.sh(p.Take("backup pins.backup"))
+	h.sh(p.Take("--state-only pins.backup"))
 	h.add("/etc/underlay/backup.env", p.Take("BACKUP_TO=/var"))
 	h.sh(p.Take("underlay-backup.timer"))
 	h.sh(p.Take("start underlay-backup"))
@@ -270,9 +270,10 @@ func (m *manual) restore(p *docs.Page) {
 	m.loseAll()
 	m.hosts[1].sh(p.Take("underlay restore")) // the directory is missing on that host
 	m.hosts[2].await("curl -s http://127.0.0.1:8080/ipfs/"+cid, "saved")
-	h.await("! sudo underlay backup stop", "no job is running") // the first try may end the restore
+	h.await("! sudo underlay backup stop", "no job is running")
+	h.sh(p.Take("underlay take-over")) // it changes nothing after a real recovery
 	m.loseAll()
-	h.sh(p.Take("restore pins.backup"))
+	h.sh(p.Take("--take-over pins.backup"))
 	m.hosts[2].await("sudo underlay pin ls", m.cid)
 	p.Skip("it is only the name of a tool", "ipfs files")
 	h.sh("sudo underlay add picture.jpg")    // the state file has no content

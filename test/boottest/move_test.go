@@ -28,7 +28,7 @@ func TestMoveFromBackup(t *testing.T) {
 	for _, slot := range slots() {
 		moved.awaitSignal("Formed", moved.has[slot])
 	}
-	if _, err := moved.do(http.MethodPost, moved.has["a"].api("/restore"), "",
+	if _, err := moved.do(http.MethodPost, moved.has["a"].api("/restore?take-over=true"), "",
 		bytes.NewReader(saved)); err != nil {
 		t.Fatal(err)
 	}

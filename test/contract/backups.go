@@ -78,7 +78,7 @@ func checkBackup(t *fixture) {
 		_, err := fresh.Peers[0].Upload("dag/import?pin-roots=false", car)
 		t.must("import the export", err)
 	}
-	fresh.restore(file, client.RestoreOptions{})
+	fresh.restore(file, client.RestoreOptions{TakeOver: true})
 
 	fresh.expectOnly(t.ann, "in a new cluster", it)
 	fresh.expectOnly(t.bob, "in a new cluster")

@@ -48,7 +48,7 @@ func TestSite(t *testing.T) {
 	for name, want := range map[string]string{
 		"search/search_index.json": "docs/reference/commands/#underlay-pin-add",
 		// This command is in an item of a numbered list.
-		"docs/operate/aws/index.html": "<pre><code>sudo underlay restore\n",
+		"docs/operate/aws/index.html": "<pre><code>sudo underlay restore --take-over\n",
 	} {
 		if !strings.Contains(site[name], want) {
 			t.Errorf("%s lacks %q", name, want)

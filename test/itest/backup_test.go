@@ -53,8 +53,8 @@ func TestBackupAndRestore(t *testing.T) {
 	old := Start(t)
 	want := old.fill(60)
 	file := filepath.Join(t.TempDir(), "pins.backup")
-	if out, err := underlay(t, "backup", "--api", old.Peers[1].API, file); err != nil ||
-		!strings.Contains(out, "saved 60 pins") {
+	if out, err := underlay(t, "backup", "--state-only", "--api", old.Peers[1].API,
+		file); err != nil || !strings.Contains(out, "saved 60 pins") {
 		t.Fatalf("backup: %v, want saved 60 pins: %s", err, out)
 	}
 

@@ -31,15 +31,15 @@ func (cl *commandLine) sparesOtherFiles() {
 		syscall.Mkfifo(filepath.Join(cl.dir, "pipe"), 0o600)); err != nil {
 		cl.t.Fatal(err)
 	}
-	cl.expect(2, "is not a backup", "backup", "precious")
-	cl.expect(2, "is not a backup", "backup", "pipe")
+	cl.expect(2, "is not a backup", "backup", "--state-only", "precious")
+	cl.expect(2, "is not a backup", "backup", "--state-only", "pipe")
 	cl.expect(2, "is not a report", "diag", "precious")
 	cl.expect(1, "is not a backup", "restore", "precious")
-	cl.expect(1, "open nodir: no such file", "backup", "nodir/")
-	cl.expect(0, "saved", "backup", "pins")
-	cl.expect(0, "saved", "backup", "blank")
-	cl.expect(0, "saved NO content", "backup", "pins.zst")
-	cl.expect(0, "saved", "backup", "pins.zst")
+	cl.expect(1, "open nodir: no such file", "backup", "--state-only", "nodir/")
+	cl.expect(0, "saved", "backup", "--state-only", "pins")
+	cl.expect(0, "saved", "backup", "--state-only", "blank")
+	cl.expect(0, "saved", "backup", "--state-only", "pins.zst")
+	cl.expect(0, "saved", "backup", "--state-only", "pins.zst")
 	if got, err := os.ReadFile(file); err != nil || string(got) != content {
 		cl.t.Errorf("the file has %q, %v", got, err)
 	}
@@ -77,7 +77,7 @@ func (cl *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 		return nil
 	})
 	Eventually(cl.t, time.Minute, func() error { return contains(cl.must("status"), warning) })
-	cl.expect(0, warning, "backup", "pins")
+	cl.expect(0, warning, "backup", "--state-only", "pins")
 	change := func(settings map[string]any) { set(settings, "cluster", "secret", secret) }
 	changeSettings(t, stopped, change)
 	for _, p := range c.Peers {
@@ -88,7 +88,7 @@ func (cl *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 	cl.expect(0, "may join", "peers", "add", stopped.ID)
 	c.RestartReady(stopped)
 	Eventually(cl.t, time.Minute, func() error {
-		if out := cl.run("", "backup", "pins"); out.code != 0 ||
+		if out := cl.run("", "backup", "--state-only", "pins"); out.code != 0 ||
 			strings.Contains(out.stderr, "warning") {
 			return fmt.Errorf("backup: %+v", out)
 		}

@@ -80,8 +80,8 @@ func TestBackupFindsItsPeer(t *testing.T) {
 		testkit.WriteFile(t, filepath.Join(to, name), "")
 	}
 	var saved struct{ File string }
-	if err := json.Unmarshal([]byte(u.must("backup", "--json", "--token-file=", "--keep=2", to)),
-		&saved); err != nil {
+	if err := json.Unmarshal([]byte(u.must("backup", "--state-only", "--json", "--token-file=",
+		"--keep=2", to)), &saved); err != nil {
 		t.Fatal(err)
 	}
 	want := []string{filepath.Join(to, other), filepath.Join(to, older+host+".backup"), saved.File}

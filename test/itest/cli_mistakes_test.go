@@ -16,7 +16,7 @@ func testMistypedSubcommand(t *testing.T, c *Cluster) {
 			t.Errorf("backup %s has written a file", word)
 		}
 	}
-	u.must("backup", "./list")
+	u.must("backup", "--state-only", "./list")
 }
 
 // A command names the wrong listener in one line.

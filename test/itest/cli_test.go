@@ -247,7 +247,8 @@ func TestCommandLineCluster(t *testing.T) {
 		{"status"}, {"status", "--json"}, {"status", "-q"}, {"peers", "ls"}, {"peers", "ls", "-q"},
 		{"id"}, {"id", "-q"}, {"id", "--json"},
 		{"health"}, {"health", "--json"}, {"gc"}, {"gc", "--json", "--local"}, {"verify"},
-		{"verify", "--repair", "peer2"}, {"backup", "pins"}, {"restore", "pins"},
+		{"verify", "--repair", "peer2"}, {"backup", "pins"},
+		{"backup", "--state-only", "pins"}, {"restore", "pins"},
 		{"restore", "--force", "--json", "pins"}, {"peers", "rm", "nobody"},
 	} {
 		u.say(args...)

@@ -82,7 +82,7 @@ func TestDeny(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "backup")
-	u.must("backup", file)
+	u.must("backup", "--state-only", file)
 	if out := u.must("deny", "rm", cid, "/ipns/example.org/a"); !strings.HasPrefix(out,
 		"no longer denied: "+cid+"\n") {
 		t.Errorf("deny rm: %q", out)

@@ -8,20 +8,22 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// A trial restore with the settings of a running cluster leaves the destination to that cluster. An
-// edge, which keeps no files, does not hold the restore up.
+// A trial restore with the settings of a running cluster changes nothing of that cluster, even
+// after a restart, until it takes over. An edge, which keeps no files, does not hold it up.
 func TestTrialRestoreWithAnEdge(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)
 	live := startSite(t, 1, d)
 	cid, _ := live.addInOwnPack(d, []byte("live"))
 	live.must(live.Peers[0].RPC("files/cp", "/ipfs/"+cid, "arg=/live"))
+	live.user(live.Peers[0]).must("publish", "--name=shop", cid)
 	live.backUp(live.Peers[0])
 	before := d.files("")
 
@@ -41,15 +43,32 @@ func TestTrialRestoreWithAnEdge(t *testing.T) {
 	trial.learnIDs()
 	trial.awaitMembers()
 	trial.reconfigure(time.Hour, nil)
-	trial.user(p).must("restore", "--wait", "--timeout", "1m")
+	u := trial.user(p)
+	u.expect(0, "underlay take-over", "restore", "--wait", "--timeout", "1m")
 	trial.expectServed(edge, cid, []byte("live"))
 	if b := trial.awaitFilled(p); b.Complete == nil || b.Job.Kind != "restore" {
 		t.Errorf("after the restore the backups are %+v", b)
 	}
+	trial.Stop(p)
+	trial.RestartReady(p)
+	for _, command := range []string{"backup", "backup --take-over", "backup prune", "cold rm X",
+		"backup --state-only " + t.TempDir(), "publish --name=shop " + InlineCID("trial")} {
+		u.fails(command, "underlay take-over")
+	}
+	_, err := p.RPC("name/publish", cid, "allow-offline=true")
+	if !strings.Contains(fmt.Sprint(err), "underlay take-over") {
+		t.Errorf("name publish: %v", err)
+	}
+	Eventually(t, time.Minute,
+		func() error { return contains(u.run("", "status").stdout, "underlay take-over") })
+	u.must("backup", "check")
 	d.expectUnchanged(before)
 
-	live.backUp(live.Peers[0])
-	trial.user(p).fails("backup", "another cluster")
+	live.backUp(live.Peers[0]) // the take-over continues after this snapshot too
+	u.must("take-over")
+	u.must("publish", "--name=shop", InlineCID("taken over"))
+	u.must("backup")
+	live.user(live.Peers[0]).fails("backup", "another cluster")
 }
 
 // The intact blocks of a damaged pin stay readable, and the rest follows when its pack is back. An

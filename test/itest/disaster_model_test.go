@@ -247,7 +247,7 @@ func (m *backupModel) rot() {
 		latest := m.awaitFilled(m.p).Latest
 		m.refound(latest)
 		m.store.Thaw("packs/") // the restore would wait for an archived copy of the block
-		m.fresh.user(m.fresh.Peers[0]).says("restore --wait", pack)
+		m.fresh.user(m.fresh.Peers[0]).says("restore --take-over --wait", pack)
 		b, err := m.fresh.client(m.fresh.Peers[0]).Backups(m.t.Context())
 		if err != nil || b.Complete != nil && b.Complete.ID == latest.ID {
 			m.t.Fatalf("the restored cluster calls %+v complete, %v", b.Complete, err)

@@ -198,7 +198,7 @@ func namesDamage(s *site, p *Peer, d *destination) {
 }
 
 // The packs also have content that was removed or made private before the snapshot. A restored
-// cluster does not serve it. `backup stop` ends the reading from the destination.
+// cluster does not serve it. Only `backup stop --force` ends the reading from the destination.
 func hidesRemovedContent(s *site, p *Peer, d *destination) {
 	_, withheld := s.addInOwnPack(d, []byte("keeps the restore going"))
 	e := newInventory(s)
@@ -238,7 +238,11 @@ func hidesRemovedContent(s *site, p *Peer, d *destination) {
 	if out := u.run("", "backup", "ls"); !strings.Contains(out.stderr, "the holders are filling up") {
 		s.t.Errorf("underlay backup ls: %+v", out)
 	}
-	u.must("backup", "stop")
+	u.fails("backup stop", "--force")
+	if _, err := p.Do(http.MethodDelete, "/backups/jobs"); !isStatus(err, http.StatusConflict) {
+		s.t.Errorf("a stop without force: %v", err)
+	}
+	u.must("backup", "stop", "--force")
 	s.awaitFilled(p)
 }
 
@@ -296,7 +300,8 @@ func restoresEarlierSnapshot(s *site, p *Peer, d *destination) {
 
 	client := mustToken(s.t, p, `"add", "pin"`)
 	for _, route := range []string{"GET /backups", "POST /backups/snapshots", "POST /backups/jobs",
-		"DELETE /backups/jobs", "GET /backups/problems"} {
+		"DELETE /backups/jobs", "POST /backups/stop", "POST /backups/take-over",
+		"GET /backups/problems"} {
 		method, path, _ := strings.Cut(route, " ")
 		for token, want := range map[string]int{"": 401, client: 403} {
 			if status, err := p.Try(method, path, token); err != nil || status != want {
@@ -355,7 +360,7 @@ func waitsForTheDisk(s *site, p *Peer, d *destination) {
 	s.loseAll()
 	s.found(1)
 	release := d.withhold(pack)
-	s.user(p).must("restore")
+	s.user(p).must("restore", "--take-over")
 	s.must(nil, os.Rename(d.to, aside))
 	s.awaitBackups(p, "the error", func(b api.Backups) bool {
 		return len(b.Filling) == 1 && strings.Contains(b.Filling[0].Error, "is gone")

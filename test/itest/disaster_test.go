@@ -67,7 +67,7 @@ func (row disaster) run(t *testing.T) {
 	s.use("")
 	row.start(s, d, row.after, time.Hour)
 	release := d.withhold(pack) // the holders cannot finish
-	began, restore := time.Now(), s.user(s.Peers[0]).start("restore", "--wait")
+	began, restore := time.Now(), s.user(s.Peers[0]).start("restore", "--take-over", "--wait")
 	s.use(e.tokens[""])
 	s.awaitBackups(s.Peers[1], "the state",
 		func(b api.Backups) bool { return b.Job != nil && b.Job.Ended() })

@@ -235,7 +235,7 @@ func TestNoFileShowsAKey(t *testing.T) {
 			p.keyCommand(t, "name/publish", "/ipfs/"+cid, "key="+key)
 		}
 	}
-	if out, err := underlay(t, "backup", "--api", c.Peers[1].API,
+	if out, err := underlay(t, "backup", "--state-only", "--api", c.Peers[1].API,
 		filepath.Join(c.Dir, "pins.backup")); err != nil {
 		t.Fatalf("backup: %v: %s", err, out)
 	}

@@ -200,7 +200,7 @@ func TestNamesInBackups(t *testing.T) {
 	testkit.WriteTree(t, dir, map[string]string{"secret": string(secret)})
 
 	to := Start(t, "--peers", "1", "--dir", dir)
-	to.must(nil, to.Peers[0].restore(backup, ""))
+	to.must(nil, to.Peers[0].restore(backup, "?take-over=true"))
 	to.must(nil, to.allShow("two", "/ipns/price-list"))
 	u = to.shell()
 	u.must("names", "rollback", "price-list")

@@ -45,7 +45,7 @@ func TestRestoreWaitsForCopies(t *testing.T) {
 			if row.stop {
 				s.awaitBackups(p, "the state",
 					func(b api.Backups) bool { return b.Job != nil && b.Job.Ended() })
-				s.user(p).must("backup", "stop")
+				s.user(p).must("backup", "stop", "--force")
 			}
 			out := restore()
 			if row.failure != "" {

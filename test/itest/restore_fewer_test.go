@@ -18,7 +18,7 @@ func TestRestoreIntoFewerPeersThanCopies(t *testing.T) {
 	cid := old.Peers[0].mustAdd(t, content, "")
 	old.must(old.Peers[0].RPC("key/gen", "sealed with the secret"))
 	file := filepath.Join(t.TempDir(), "state.zst")
-	if out, err := underlay(t, "backup", "--api", old.Peers[0].API, file); err != nil {
+	if out, err := underlay(t, "backup", "--state-only", "--api", old.Peers[0].API, file); err != nil {
 		t.Fatalf("backup: %v: %s", err, out)
 	}
 	if saved, err := os.ReadFile(file); err != nil || !strings.HasPrefix(string(saved), "(\xb5/\xfd") {

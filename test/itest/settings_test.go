@@ -166,7 +166,7 @@ func TestSecretSettingsAreSealed(t *testing.T) {
 	}
 	c.checkEqualSettings()
 	backup := filepath.Join(c.Dir, "pins.backup")
-	if out, err := underlay(t, "backup", "--api", c.Peers[1].API, backup); err != nil {
+	if out, err := underlay(t, "backup", "--state-only", "--api", c.Peers[1].API, backup); err != nil {
 		t.Fatalf("backup: %v: %s", err, out)
 	}
 	for _, p := range c.Peers {

@@ -96,7 +96,7 @@ func (s slips) undoMassUnpin() {
 	s.pin(s.operator, shared, "name=before")
 	s.must(s.shop.RequestPin(requested, "request"))
 	s.pin(s.operator, content, "name=brief&expire-in=4s&replication=-1")
-	s.admin.must("backup", "state.backup")
+	s.admin.must("backup", "--state-only", "state.backup")
 	s.backUp(s.operator)
 	Eventually(s.t, time.Minute, func() error {
 		if names := s.claimNames(content); names != "content" {

@@ -133,7 +133,7 @@ func conditionKeys(t *testing.T, c *cluster, u user) {
 // plant stores documents that only an earlier release accepted, by restoring an edited backup.
 func (c *cluster) plant(t *testing.T, edits map[string]string) {
 	file := filepath.Join(t.TempDir(), "backup")
-	c.underlay(t, "backup", file)
+	c.underlay(t, "backup", "--state-only", file)
 	saved := must(os.ReadFile(file))(t)
 	read := func(v backup.Visitor) (backup.Summary, error) {
 		return backup.Read(bytes.NewReader(saved), v)

@@ -239,7 +239,7 @@ func accessRoutes(t *testing.T, c *cluster, u user, private []markedObject) {
 		o.guesses = append(o.guesses, m.guess())
 	}
 	dir := t.TempDir()
-	c.underlay(t, "backup", filepath.Join(dir, "backup"))
+	c.underlay(t, "backup", "--state-only", filepath.Join(dir, "backup"))
 	c.underlay(t, "export", filepath.Join(dir, "export"))
 	refs := o.onEachPeer(func(p *itest.Peer) string { return must(p.NodeRPC("refs/local"))(t) })
 	for route, seen := range map[string]string{

@@ -62,7 +62,7 @@ func elsewhere(t *testing.T, c *cluster, u user, kept []markedObject) {
 	later.put(t, u, "")
 	kept = append(kept, later)
 	expectMarked(t, u, kept)
-	c.underlay(t, "backup", backup)
+	c.underlay(t, "backup", "--state-only", backup)
 	contains(t, c.underlay(t, "export", export), "private objects stay encrypted (6)",
 		"earlier versions and parts of private objects")
 
@@ -105,7 +105,7 @@ func changeKind(t *testing.T, c *cluster, u user) {
 	last := cids["object 39"]
 
 	earlier := filepath.Join(t.TempDir(), "backup")
-	c.underlay(t, "backup", earlier)
+	c.underlay(t, "backup", "--state-only", earlier)
 	contains(t, c.underlay(t, "s3", "private", "--wait=false", "--no-gc", *b), "cannot recall",
 		"underlay gc")
 	leader := must(c.api.Overview(t.Context()))(t).Leader

@@ -42,7 +42,7 @@ func TestRestoreOnlyGoesForward(t *testing.T) {
 		changes[i], checks[i] = row.play(r)
 	}
 	file := filepath.Join(t.TempDir(), "backup")
-	c.underlay(t, "backup", file)
+	c.underlay(t, "backup", "--state-only", file)
 	for _, change := range changes {
 		change()
 	}

@@ -141,7 +141,7 @@ func TestRestoreAfterALoss(t *testing.T) {
 	b, file := lost.u.makeBucket(t, "vault"), filepath.Join(t.TempDir(), "backup")
 	lost.write(b, "key", "saved")
 	saved := lost.publish("page", "saved")
-	lost.underlay(t, "backup", file)
+	lost.underlay(t, "backup", "--state-only", file)
 	lost.publish("page", "later")
 	last, _ := lost.record(saved.IPNS)
 

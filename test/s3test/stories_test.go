@@ -319,7 +319,7 @@ func resticBackup(t *testing.T, c *cluster, u user) {
 		filepath.Join(t.TempDir(), "backup")
 	must(u.put(t, b, "a", data))(t)
 	must(u.put(t, b, "b", data))(t)
-	c.underlay(t, "backup", file)
+	c.underlay(t, "backup", "--state-only", file)
 	must(u.remove(t, b, "a"))(t)
 	must(u.remove(t, b, "b"))(t)
 	must(u.DeleteBucket(t.Context(), &s3.DeleteBucketInput{Bucket: b}))(t)

@@ -68,12 +68,12 @@ func newMachineWithoutBootstrapper(im *imitation) *machine {
 
 func restoreWithoutBootstrapper(im *imitation) *machine {
 	old, file := joinedPeer(im), filepath.Join(im.dir, "state.backup")
-	old.must("backup", file)
+	old.must("backup", "--state-only", file)
 	old.run.Kill()
 	im.servers[0].run.Kill()
 	p := im.cluster(1)[0]
 	p.says("No peer is connected", "status")
-	p.must("restore", file)
+	p.must("restore", "--take-over", file)
 	return p
 }
 

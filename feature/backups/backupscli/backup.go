@@ -23,23 +23,24 @@ import (
 
 func backupCommand(g *cli.Globals) *cobra.Command {
 	var keep int
+	var stateOnly bool
 	whole := api.BackupRequest{Kind: api.JobBackup}
 	cmd := &cobra.Command{
 		Use:   "backup [FILE|DIRECTORY|s3://BUCKET/PREFIX]",
 		Short: "Back up the cluster, or list and check its backups",
 		Long: "Without an argument, back up the state and all content to the destination of the " +
-			"setting backup.to. Only new blocks are written.\n\nWith a file, save NO content: " +
-			"only the pins, keys, names and settings go to a file, or to standard output with -. That " +
-			"file cannot bring back content that the peers have lost. In a directory or bucket, its " +
-			"name has the time and this host's name. A name that ends with .zst is compressed. An " +
-			"existing file is replaced only if it is a backup.\n\n" +
+			"setting backup.to. Only new blocks are written.\n\nWith --state-only, write only the " +
+			"pins, keys, names and settings to a file, or to standard output with -. In a directory " +
+			"or bucket, the file's name has the time and this host's name. A name that ends with .zst " +
+			"is compressed. An existing file is replaced only if it is a backup.\n\n" +
 			"Both have all changes that any peer has acknowledged so far. Their secrets are sealed " +
 			"with the cluster's secret.",
 		Example: "  underlay backup\n" +
-			"  underlay backup pins.backup                        # no content\n" +
-			"  underlay backup --keep=168 /var/backups/underlay   # no content",
+			"  underlay backup --state-only pins.backup\n" +
+			"  underlay backup --state-only --keep=168 /var/backups/underlay",
 	}
 	cmd.AddCommand(listCommand(g), checkCommand(g), pruneCommand(g), stopJobCommand(g))
+	cmd.Flags().BoolVar(&stateOnly, "state-only", false, "save no content, and write to the argument")
 	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of this host's files to keep in the directory "+
 		"(default: all); in a bucket, use lifecycle rules")
 	cmd.Flags().BoolVar(&whole.TakeOver, "take-over", false,
@@ -52,6 +53,8 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 			return cli.Usagef("--keep must not be negative")
 		case len(args) == 0 && cmd.Flag("keep").Changed:
 			return cli.Usagef("--keep needs a directory; for snapshots, set backup.keep_last")
+		case len(args) == 0 && stateOnly:
+			return cli.Usagef("--state-only needs a file, a directory, a bucket or -")
 		case len(args) == 0:
 			return nil
 		case args[0] == "":
@@ -66,9 +69,16 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 		if len(args) == 0 {
 			return showJob(ctx, s, whole)
 		}
+		if !stateOnly {
+			return errNoContent
+		}
 		return saveState(ctx, s, args[0], keep)
 	})
 }
+
+var errNoContent = cli.Usagef("a backup to this place would have no content; set backup.to on " +
+	"the peers and run \"underlay backup\" without an argument, or use --state-only to save only " +
+	"the pins, keys, names and settings")
 
 // backupResult is the JSON output of backup.
 type backupResult struct {
@@ -96,7 +106,7 @@ func saveState(ctx context.Context, s *cli.Session, to string, keep int) error {
 	switch info, err := os.Stat(to); {
 	case to == "-":
 		if _, err = save(ctx, s, to); err == nil {
-			warnOfLimits(ctx, s)
+			warnOfSecret(ctx, s)
 		}
 		return err
 	case strings.HasPrefix(to, "s3://"):
@@ -106,13 +116,18 @@ func saveState(ctx context.Context, s *cli.Session, to string, keep int) error {
 		place = filepath.Join(to, name)
 		dir = to
 	}
+	if place != to {
+		if err := checkNoTrial(ctx, s); err != nil {
+			return err
+		}
+	}
 	pins, err := save(ctx, s, place)
 	if err != nil {
 		return err
 	}
 	err = s.Result(backupResult{place, pins}, "",
 		fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
-	warnOfLimits(ctx, s)
+	warnOfSecret(ctx, s)
 	if err != nil || dir == "" || keep == 0 {
 		return err
 	}
@@ -147,19 +162,8 @@ func saveBackup(ctx context.Context, s *cli.Session, path string) (pins int, err
 	return pins, err
 }
 
-// warnOfLimits warns that a state file contains no content. It prints even with --quiet.
-func warnOfLimits(ctx context.Context, s *cli.Session) {
-	advice := `set backup.to on the peers, and run "underlay backup" without an argument`
-	if seen := warnOfSecret(ctx, s); seen.Backup != nil && seen.Backup.Destination {
-		advice = `run "underlay backup" without an argument; it writes to the cluster's backup.to`
-	}
-	s.Warn("note: this saved NO content, only the pins, keys, names and settings. For a whole "+
-		"backup, %s", advice)
-}
-
-// warnOfSecret warns if the secret in the settings could not decrypt a new backup. It returns the
-// overview that it has read, which is empty after a failure.
-func warnOfSecret(ctx context.Context, s *cli.Session) api.Overview {
+// warnOfSecret warns if the secret in the settings could not decrypt a new backup.
+func warnOfSecret(ctx context.Context, s *cli.Session) {
 	// If the overview is unavailable, only the warning is lost. The backup is still valid.
 	seen, _ := s.API.Overview(ctx)
 	for _, a := range seen.Alerts {
@@ -167,7 +171,6 @@ func warnOfSecret(ctx context.Context, s *cli.Session) api.Overview {
 			s.Note("warning: %s %s", cli.Printable(a.Text), cli.Printable(a.Repair))
 		}
 	}
-	return seen
 }
 
 // backupToBucket uploads a state file to url, and a second copy under the fixed name latestBackup.
@@ -223,7 +226,8 @@ const keepOldSecret = "keep the old secret until there is a complete backup with
 // backUpWithNewSecret makes a backup after a rotation of the secret, if the cluster has a backup
 // destination. A failure only warns, because a script that stopped here would lose the new secret.
 func backUpWithNewSecret(ctx context.Context, s *cli.Session) {
-	if seen, err := s.API.Overview(ctx); err == nil && seen.Backup != nil && !seen.Backup.Destination {
+	if seen, err := s.API.Overview(ctx); err == nil && seen.Backup != nil &&
+		(!seen.Backup.Destination || seen.Backup.Trial) {
 		s.Note("keep the old secret for as long as you keep earlier backups")
 		return
 	}

@@ -63,14 +63,20 @@ func pruneCommand(g *cli.Globals) *cobra.Command {
 }
 
 func stopJobCommand(g *cli.Globals) *cobra.Command {
-	return g.WriteCommand(&cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use:        "stop",
 		SuggestFor: []string{"backups"},
-		Short:      "Stop the running backup, check, prune or restore",
-		Long: "Stop the running backup, check, prune or restore. If none runs, stop the peers from " +
-			"reading the destination after a restore; content that they have not fetched stays missing.",
-	}, func(ctx context.Context, s *cli.Session, _ []string) error {
-		if err := s.API.StopBackupJob(ctx); err != nil {
+		Short:      "Stop the running backup, check or prune",
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "also abandon all restores; content that the peers "+
+		"have not fetched stays missing")
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+		stop := s.API.StopBackupJob
+		if force {
+			stop = s.API.AbandonRestores
+		}
+		if err := stop(ctx); err != nil {
 			return err
 		}
 		return s.Result(struct{}{}, "", "stopped")

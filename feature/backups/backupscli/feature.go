@@ -1,4 +1,4 @@
-// Package backupscli has the commands backup and restore, and the lines about backups in
+// Package backupscli has the commands backup, restore and take-over, and the lines about backups in
 // "underlay status".
 //
 // A snapshot is a backup with content in a destination, and a state file is one without content. A
@@ -17,6 +17,7 @@ func Feature() cli.Feature {
 	return cli.Feature{
 		AddCommands: func(root *cobra.Command, g *cli.Globals) {
 			cli.AddEveryday(root, cli.GroupBackUp, backupCommand(g), restoreCommand(g))
+			cli.AddToGroup(root, cli.GroupBackUp, takeOverCommand(g))
 		},
 		Status:         backupStatus,
 		AfterNewSecret: backUpWithNewSecret,

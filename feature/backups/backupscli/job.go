@@ -43,8 +43,11 @@ func runJob(ctx context.Context, s *cli.Session, r api.BackupRequest,
 		s.Note("the result of the %s is unknown; \"underlay backup ls\" shows it once a peer answers",
 			j.Kind)
 	case err != nil && j.Peer != "":
-		s.Note("the %s continues; \"underlay backup ls\" shows it, and \"underlay backup stop\" "+
-			"stops it", j.Kind)
+		stop := "underlay backup stop"
+		if j.Kind == api.JobRestore {
+			stop += " --force"
+		}
+		s.Note("the %s continues; \"underlay backup ls\" shows it, and %q stops it", j.Kind, stop)
 	case err != nil && ctx.Err() != nil && !r.DryRun:
 		s.Note("the %s has probably not begun; \"underlay backup ls\" shows it if it runs", r.Kind)
 	}
@@ -108,7 +111,7 @@ func jobProgress(j api.BackupJob) string {
 func fillingText(f api.Filling) string {
 	if f.Settled() {
 		return fmt.Sprintf("damage has cost blocks of %s; the peers serve the other blocks from there "+
-			"until \"underlay backup stop\"", human.Plural(f.Lost, "root"))
+			"until \"underlay backup stop --force\"", human.Plural(f.Lost, "root"))
 	}
 	return cli.Printable(cmp.Or(f.Error, f.Waiting, "asking the members"))
 }
@@ -230,6 +233,7 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	err := restore(ctx, s, how, func(ctx context.Context,
 		o client.RestoreOptions) (_ api.Restored, err error) {
 		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
+		r.TakeOver = o.TakeOver
 		if last, err = runJob(ctx, s, r, printed); err != nil {
 			return api.Restored{}, err
 		}

@@ -38,8 +38,10 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 			"destination of the setting backup.to, or in another one. A directory must be on the machine " +
 			"of a peer. The gateway serves from the destination while the holders fill up.\n\nA file has " +
 			"only pins, keys, names and settings, and no content.\n\nIf the cluster is not empty, the " +
-			"command changes nothing without --force. The whole state is checked before the first change.",
-		Example: "  underlay restore\n  underlay restore s3://backups/underlay --wait\n" +
+			"command changes nothing without --force. The whole state is checked before the first change." +
+			"\n\nThe backup of another cluster makes this one a trial, which leaves the original's " +
+			"backups, cold stores, names, certificates and CDN alone. A real recovery needs --take-over.",
+		Example: "  underlay restore --take-over\n  underlay restore s3://backups/underlay --wait\n" +
 			"  underlay restore --bucket photos --snapshot 20261201\n" +
 			"  underlay restore --missing --snapshot 20261201",
 	}
@@ -75,6 +77,8 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 func (f *restoreFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.Force, "force", false, "replace the existing pins, keys, names and settings")
+	flags.BoolVar(&f.TakeOver, "take-over", false,
+		"replace the original cluster, which is gone for good, instead of beginning a trial")
 	flags.BoolVar(&f.PinsOnly, "pins-only", false, "restore only the pins")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "change nothing, and show what would be removed")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation of --force, or after a warning")
@@ -103,6 +107,9 @@ func (f *restoreFlags) check(cmd *cobra.Command) error {
 		if set = append(set, "missing"); f.Force {
 			set = append(set, "force")
 		}
+	}
+	if f.TakeOver {
+		set = append(set, "take-over")
 	}
 	if len(set) > 1 {
 		return cli.Usagef("--%s and --%s exclude each other", set[0], set[1])

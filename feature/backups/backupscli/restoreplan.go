@@ -13,6 +13,9 @@ import (
 // restore runs a restore or its dry run, and prints the result. With --force it shows the plan
 // first.
 func restore(ctx context.Context, s *cli.Session, how restoreFlags, send restorer) error {
+	if err := how.adaptToPeer(ctx, s); err != nil {
+		return err
+	}
 	if (how.Force || how.warned != nil) && !how.DryRun {
 		if err := confirmRestore(ctx, s, how, send); err != nil {
 			return err
@@ -31,7 +34,13 @@ func restore(ctx context.Context, s *cli.Session, how restoreFlags, send restore
 	if done.Warning != "" {
 		text += "\n" + done.Warning
 	}
-	return s.Result(done, "", text)
+	err = s.Result(done, "", text)
+	if done.Trial && how.DryRun {
+		s.Note("the cluster would be a trial, unless the restore has --take-over")
+	} else if done.Trial {
+		s.Warn("%s %s", human.Trial, human.TakeOver)
+	}
+	return err
 }
 
 // confirmRestore prints the plan on standard error. On a terminal it asks whether to continue.

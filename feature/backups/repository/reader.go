@@ -168,7 +168,7 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 		// A disk that is briefly unmounted must not make its packs count as lost.
 		if _, err := r.repo.readSnapshot(ctx, r.snapshot.ID); err != nil {
 			return nil, fmt.Errorf("snapshot %s is gone too; mount the destination again, or give it up "+
-				"with \"underlay backup stop\": %w", r.snapshot.ID, err)
+				"with \"underlay backup stop --force\": %w", r.snapshot.ID, err)
 		}
 		if errors.Is(err, fs.ErrNotExist) {
 			c.markMissing(at.pack)

@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -43,6 +44,10 @@ func (c *Certs) startDue(ctx context.Context) (more bool, err error) {
 	all, err := c.all(ctx)
 	if err != nil {
 		return false, err
+	}
+	// A trial has the account of the original cluster, and would use up its limits.
+	if err := trial.Check(consensus.WithStale(ctx), c.o.State); err != nil {
+		return false, trial.Ignore(err)
 	}
 	// An order may open an account, so the issuers of all old certificates are determined first.
 	if changed, err := c.chooseAuthority(ctx, all); changed || err != nil {

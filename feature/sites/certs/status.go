@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -114,6 +115,9 @@ func (c *Certs) Renew(ctx context.Context, host string) (api.HostCertificate, er
 		return api.HostCertificate{}, httperr.With(http.StatusNotFound, fmt.Errorf("the gateway does "+
 			"not serve the host %q; \"underlay certs ls\" lists the hosts", host))
 	}
+	if err := trial.Check(ctx, c.o.State); err != nil {
+		return api.HostCertificate{}, fmt.Errorf("cannot renew the certificate of %s: %w", host, err)
+	}
 	all, err := c.all(ctx)
 	if err != nil {
 		return api.HostCertificate{}, err
@@ -151,6 +155,9 @@ func (c *Certs) Order(ctx context.Context, host string) error {
 // request records that a host needs a certificate. It shortens the pause after a failed order to
 // longest, as far as the authority's limits allow.
 func (c *Certs) request(ctx context.Context, host string, longest time.Duration) error {
+	if err := trial.Check(consensus.WithStale(ctx), c.o.State); err != nil {
+		return fmt.Errorf("the certificate cannot be ordered now: %w", err)
+	}
 	r, err := c.hosts.Get(consensus.WithStale(ctx), host)
 	v, now := &r.Value, c.o.Now()
 	retry := earliest(v.Due, latest(v.LastOrder.Add(longest), v.earliestOrder()))

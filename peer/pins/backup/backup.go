@@ -24,9 +24,12 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/parse"
@@ -105,6 +108,8 @@ type Summary struct {
 	Sorted    bool      // by the bytes of the CIDs
 	Taken     time.Time // zero for a stock export
 	Holders   Holders   // empty for a stock export, which has no sizes
+	// Members are those of the cluster that wrote the file, if its header lists them.
+	Members []peer.ID
 }
 
 // Source is the content of a new backup. Values and Pins call their argument for each item, in
@@ -231,6 +236,11 @@ func (r *reader) header(line []byte) error {
 	r.summary.Taken = h.Taken
 	r.summary.Seal = h.Seal
 	r.used = h.Used
+	for _, text := range slices.Sorted(maps.Keys(h.Used)) {
+		if id, err := peer.Decode(text); err == nil {
+			r.summary.Members = append(r.summary.Members, id)
+		}
+	}
 	r.add(line)
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -320,4 +321,21 @@ func TestOldestEntryGoesFirst(t *testing.T) {
 	if len(all) != 2 || all[0].id != "2" {
 		t.Errorf("the queue is %v, %v, %v; want the entry 2 first", all, unreadable, err)
 	}
+}
+
+func TestTrialKeepsItsPurges(t *testing.T) {
+	r := newRig(t)
+	testkit.Must(t, records.Commit(r.ctx, r.state, trial.BeginOp(time.Now())))
+	r.store("purge/1", storedBlog)
+	testkit.Must(t, r.state.Barrier(r.ctx))
+	leader := r.leader()
+	if more, err := leader.Do(r.ctx); !more || err != nil {
+		t.Errorf("got work left: %t, %v", more, err)
+	}
+	r.expect()
+	mark, err := trial.Read(r.ctx, r.state)
+	testkit.Must(t, err)
+	testkit.Must(t, records.Commit(r.ctx, r.state, trial.EndOp(mark)))
+	r.drain(leader, 0)
+	r.expect(blogCall)
 }

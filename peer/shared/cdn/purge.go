@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/loops"
 )
@@ -80,8 +81,15 @@ func (p *Purger) purge(ctx context.Context, name string) (more bool, err error) 
 	if err != nil {
 		return false, fmt.Errorf("read the queue of purges: %w", err)
 	}
+	hasCDN := p.o.Hook.URL != "" || p.o.Cloudflare.Zone != ""
+	if hasCDN && len(due) > 0 { // the entries of a trial stay in the queue until it takes over
+		if err := trial.Check(consensus.WithStale(ctx), p.o.State); err != nil {
+			p.note(name, nil, err)
+			return true, trial.Ignore(err)
+		}
+	}
 	confirmed, failed := p.targets[name].send(ctx, due)
-	if len(confirmed) > 0 && (p.o.Hook.URL != "" || p.o.Cloudflare.Zone != "") {
+	if hasCDN && len(confirmed) > 0 {
 		p.o.Logger.Info("purged "+name, "changes", len(confirmed))
 	}
 	deletes, more := p.note(name, confirmed, failed)

@@ -17,7 +17,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/leadertask"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -46,9 +49,10 @@ type remotePin struct {
 	failed time.Time // of the last attempt, if it failed
 }
 
-// RemotePinTask returns the leader task. root returns the root of the files.
-func RemotePinTask(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
-	logger *slog.Logger) leadertask.Task {
+// RemotePinTask returns the leader task. root returns the root of the files. A trial pins
+// nothing, because it would replace the pins of the original cluster.
+func RemotePinTask(node *core.IpfsNode, state records.State, keys *keys.Keys,
+	root func() (cid.Cid, error), logger *slog.Logger) leadertask.Task {
 	p := &remotePinner{node, keys, root, make(map[kuboconfig.RemotePinningService]remotePin)}
 	return leadertask.Task{Name: "pin the files at remote services", Every: checkEvery,
 		Begin: func() { clear(p.last) },
@@ -56,6 +60,9 @@ func RemotePinTask(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, e
 			conf, err := node.Repo.Config()
 			if err != nil {
 				return false, err
+			}
+			if err := trial.Check(consensus.WithStale(ctx), state); err != nil {
+				return false, trial.Ignore(err)
 			}
 			for name, service := range conf.Pinning.RemoteServices {
 				if err := p.follow(ctx, service); err != nil && ctx.Err() == nil {

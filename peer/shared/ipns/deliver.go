@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -99,6 +100,10 @@ func (s *Service) deliver(ctx context.Context) error {
 	if !reachable && !s.expectsExternalNodes() {
 		all.forget()
 		return nil
+	}
+	if err := trial.Check(consensus.WithStale(ctx), s.o.Values); err != nil {
+		all.forget()
+		return trial.Ignore(err)
 	}
 	if err := s.followRecords(ctx); err != nil {
 		return fmt.Errorf("list the records of names: %w", err)

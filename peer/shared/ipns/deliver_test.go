@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/shared/keys"
 	"github.com/underlay/underlay/test/testkit"
@@ -206,5 +207,47 @@ func TestFailingRecordsLetOthersPass(t *testing.T) {
 	failing, renewal := &delivery{changed: true, failures: 1}, &delivery{}
 	if failing.before(renewal) || !renewal.before(failing) {
 		t.Error("a retry goes before the first attempt at another record")
+	}
+}
+
+// A trial refuses requests to publish, and sends no record until it has taken over.
+func TestTrialPublishesNothing(t *testing.T) {
+	s, ctx, outside := newState(t), authz.AsOperator(t.Context()), newExternalNode(t)
+	n, to := namesOn(t, s, nodeInDHT(t, outside)), newPath(t, "content")
+	testkit.Must(t, n.o.Node.PeerHost.Connect(ctx, outside.address()))
+	testkit.Eventually(t, maxWait, "the node is in the DHT",
+		func() bool { return n.hasExternalNodes(ctx) })
+	key, err := keys.Generate("restored")
+	testkit.Must(t, err)
+	op, err := n.PublishOp(ctx, key, to)
+	testkit.Must(t, err)
+	testkit.Must(t, records.Commit(ctx, s, s.keys.Add(key), op, trial.BeginOp(time.Now())))
+
+	_, err = n.PublishOp(authz.WithAction(ctx, new(authz.Action)), key, to)
+	for way, err := range map[string]error{"a name's version": err,
+		"name publish": n.Node().Namesys.Publish(ctx, key.Private, to),
+		"routing put":  n.Node().Routing.PutValue(ctx, string(key.Name.RoutingKey()), op.Value.Data),
+	} {
+		if !errors.Is(err, trial.ErrTrial) {
+			t.Errorf("%s: %v", way, err)
+		}
+	}
+	testkit.Must(t, errors.Join(n.republish(ctx), n.deliver(ctx)))
+	renewed, err := n.appliedValue(ctx, RecordKey(key.Name))
+	testkit.Must(t, err)
+	n.send(ctx, key.Name, renewed.Data)
+	if has(t, n, outside.dht.PeerID(), publishedPrefix, key.Name) || n.deliveries.byName != nil {
+		t.Fatal("the trial sends its record")
+	}
+
+	mark, err := trial.Read(ctx, s)
+	testkit.Must(t, err)
+	announce, err := n.Outrank(ctx, mark.Value.Taken)
+	testkit.Must(t, errors.Join(err, records.Commit(ctx, s, trial.EndOp(mark)), s.Barrier(ctx)))
+	announce()
+	testkit.Eventually(t, maxWait, "the outside node has the record",
+		func() bool { return has(t, n, outside.dht.PeerID(), publishedPrefix, key.Name) })
+	if got := sequence(t, s.record(t, key.Name)); got < uint64(mark.Value.Taken.UnixMicro()) {
+		t.Errorf("the sequence number %d may not outrank the original's", got)
 	}
 }

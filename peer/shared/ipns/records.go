@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -109,6 +110,9 @@ func (s *Service) set(ctx context.Context, key string, rec []byte, revision uint
 // records the owner of a new name.
 func (s *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
 	claim ...pinset.Op) error {
+	if err := s.refuseInTrial(ctx); err != nil {
+		return err
+	}
 	ops := append(claim, pinset.SetValueOp(RecordKey(name), rec).IfRevision(revision))
 	to, err := valueOf(rec)
 	if err != nil || s.o.CommitRecord == nil {
@@ -119,6 +123,18 @@ func (s *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revis
 		return err
 	}
 	return s.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
+}
+
+// refuseInTrial fails a request to publish while the cluster is a trial. Only a trial asks the
+// leader, because it may just have taken over.
+func (s *Service) refuseInTrial(ctx context.Context) error {
+	if trial.Check(consensus.WithStale(ctx), s.o.Values) == nil {
+		return nil
+	}
+	if err := trial.Check(ctx, s.o.Values); err != nil {
+		return s.o.OnError(ctx, fmt.Errorf("publish a name: %w", err))
+	}
+	return nil
 }
 
 // Target returns the target of the cluster's record for a name, from this peer's applied state. The

@@ -21,7 +21,8 @@ import (
 )
 
 // Other nodes keep the record with the highest sequence number. A restore therefore lowers none,
-// and ends by signing a new record for each name.
+// and ends by signing a new record for each name. A trial keeps the numbers until it takes over,
+// because anybody could fetch a record from its gateway and pass it on.
 
 const (
 	// signBatch is the number of records in one commit.
@@ -40,6 +41,7 @@ func RecordKey(name ipns.Name) string { return publishedPrefix + name.String() }
 type restoreRun struct {
 	*Service
 	taken  time.Time
+	trial  bool
 	report func(error)
 	before map[ipns.Name]keys.Key // the keys before the restore
 	saved  map[ipns.Name][]byte   // the records in the backup; nil for names missing from it
@@ -52,8 +54,8 @@ func (s *Service) RestoreRules(ctx context.Context, from restore.Source) (restor
 	if err != nil {
 		return restore.Rules{}, err
 	}
-	r := &restoreRun{Service: s, taken: from.Taken, report: from.Report, before: before,
-		saved: make(map[ipns.Name][]byte), fresh: make(map[ipns.Name][]byte)}
+	r := &restoreRun{Service: s, taken: from.Taken, trial: from.Trial, report: from.Report,
+		before: before, saved: make(map[ipns.Name][]byte), fresh: make(map[ipns.Name][]byte)}
 	return restore.Rules{Spaces: []string{space.IPNS, space.Record}, Decide: r.decide,
 		Finish: r.finish}, nil
 }
@@ -94,8 +96,37 @@ func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	return err
 }
 
-// finish signs and announces a record for each restored name whose key the cluster has.
+// Outrank signs a record for each of the cluster's names that wins over those of the original
+// cluster, whose backup was taken at the given time. The caller ends the trial, and then calls
+// announce.
+func (s *Service) Outrank(ctx context.Context, taken time.Time) (announce func(), err error) {
+	values, err := s.o.Values.Values(ctx, publishedPrefix)
+	if err != nil {
+		return nil, fmt.Errorf("list names: %w", err)
+	}
+	r := &restoreRun{Service: s, taken: taken, saved: make(map[ipns.Name][]byte),
+		fresh:  make(map[ipns.Name][]byte),
+		report: func(err error) { s.o.Logger.Warn("cannot publish a name", "error", err) }}
+	for _, value := range values {
+		if name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, publishedPrefix)); err == nil {
+			r.saved[name] = value.Data
+		}
+	}
+	return r.announce, r.signAll(ctx)
+}
+
 func (r *restoreRun) finish(ctx context.Context) error {
+	err := r.signAll(ctx)
+	if err == nil {
+		r.announce()
+	}
+	return err
+}
+
+func (r *restoreRun) announce() { r.background.Go(func() { r.announceAll(r.fresh) }) }
+
+// signAll commits a new record for each restored name whose key the cluster has.
+func (r *restoreRun) signAll(ctx context.Context) error {
 	if len(r.saved) == 0 {
 		return nil
 	}
@@ -121,7 +152,6 @@ func (r *restoreRun) finish(ctx context.Context) error {
 			return fmt.Errorf("publish the restored names: %w", err)
 		}
 	}
-	r.background.Go(func() { r.announceAll(r.fresh) })
 	return nil
 }
 
@@ -157,6 +187,9 @@ func (r *restoreRun) outrank(key crypto.PrivKey, target string, saved, now []byt
 	at := r.o.Now()
 	sequence := max(uint64(at.UnixMicro()), addSequence(sequenceOf(now), 1),
 		addSequence(sequenceOf(saved), uint64(max(1, at.Sub(r.taken).Microseconds()))))
+	if r.trial {
+		sequence = max(sequenceOf(now), sequenceOf(saved))
+	}
 	end, ttl := at.Add(r.lifetime), siteTTL
 	for _, raw := range [][]byte{now, saved} {
 		rec, err := ipns.UnmarshalRecord(raw)

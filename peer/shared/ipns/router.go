@@ -107,6 +107,9 @@ func (s *Service) supersedes(key string, rec, old []byte) bool {
 // The network gets it in any case, and its error is returned.
 func (r *router) PutValue(ctx context.Context, key string, rec []byte, o ...routing.Option) error {
 	if name, ok := nameOf(key); ok && !r.public && r.service.validate(name, rec) == nil {
+		if err := r.service.refuseInTrial(ctx); err != nil {
+			return err
+		}
 		if err := r.service.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
 			return err
 		}

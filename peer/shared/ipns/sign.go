@@ -11,7 +11,10 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -24,8 +27,14 @@ const (
 )
 
 // PublishOp returns the operation that publishes a path under a key. After the commit, the caller
-// passes the operation's data to Announce.
+// passes the operation's data to Announce. A trial refuses requests, but its background work goes
+// on and changes names only inside the cluster.
 func (s *Service) PublishOp(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
+	if authz.ActionOf(ctx) != nil {
+		if err := s.refuseInTrial(ctx); err != nil {
+			return pinset.Op{}, err
+		}
+	}
 	last, revision, err := s.latestRecord(ctx, key.Name)
 	if err != nil {
 		return pinset.Op{}, err
@@ -103,8 +112,12 @@ func (s *Service) Announce(name ipns.Name, raw []byte) {
 	s.background.Go(func() { s.send(s.ctx, name, raw) })
 }
 
-// send gives a record to all of the node's routers. They do not report whether it has arrived.
+// send gives a record to all of the node's routers. They do not report whether it has arrived. A
+// trial sends nothing.
 func (s *Service) send(ctx context.Context, name ipns.Name, raw []byte) {
+	if trial.Check(consensus.WithStale(ctx), s.o.Values) != nil {
+		return
+	}
 	limited, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	var key crypto.PubKey
