@@ -25,14 +25,22 @@ type Grant struct {
 	ObjectsOnly bool `json:"objects_only,omitempty"`
 	// NoDelete also forbids the S3 key to delete objects and versions, and to overwrite them.
 	NoDelete bool `json:"no_delete,omitempty"`
+	// NoFiles forbids a token to change the shared tree of `ipfs files`, and to publish under the
+	// shared key self.
+	NoFiles bool `json:"no_files,omitempty"`
 	Quota
 	Token string `json:"token,omitempty"` // the secret, only in the response that creates it
 }
 
 // CreatesBuckets reports whether an S3 key may create buckets.
-func (g Grant) CreatesBuckets() bool {
+func (g Grant) CreatesBuckets() bool { return !g.ObjectsOnly && g.addsAndPins() }
+
+// ChangesFiles reports whether a token or user may change the shared tree of `ipfs files`.
+func (g Grant) ChangesFiles() bool { return !g.NoFiles && g.addsAndPins() }
+
+func (g Grant) addsAndPins() bool {
 	has := func(scope string) bool { return slices.Contains(g.Scopes, scope) }
-	return !g.ObjectsOnly && (has("admin") || has("add") && has("pin"))
+	return has("admin") || has("add") && has("pin")
 }
 
 // GatewayKey is a named key of the public gateway. It is valid nowhere else.
@@ -82,6 +90,9 @@ type GrantRequest struct {
 	ExpireIn *string         `json:"expire_in,omitempty"` // such as 720h or 30d, instead of Expires
 	MaxPins  json.RawMessage `json:"max_pins,omitempty"`  // see Limit
 	MaxBytes json.RawMessage `json:"max_bytes,omitempty"`
+
+	// Files lifts [Grant.NoFiles], which a new token has unless it acts for the operator.
+	Files *bool `json:"files,omitempty"`
 
 	// Only an S3 key has these, see [Grant]. NoDelete turns ObjectsOnly on.
 	Kind        string `json:"kind,omitempty"`

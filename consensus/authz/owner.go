@@ -19,6 +19,8 @@ type Owner struct {
 	Tenant bool `json:"Apart"`
 	// Publishes is the label of the only name that the request may see and publish; empty: no limit.
 	Publishes string `json:"Publishes"`
+	// NoFiles forbids changes of the shared file tree, and of the name of the shared key self.
+	NoFiles bool `json:"NoFiles,omitempty"`
 	// MaxPins and MaxBytes bound the owner's pins; 0 means no limit.
 	MaxPins  uint64 `json:"MaxPins"`
 	MaxBytes uint64 `json:"MaxBytes"`

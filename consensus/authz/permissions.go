@@ -86,6 +86,13 @@ func (o Owner) FilesAccount() string {
 	return o.Name
 }
 
+// MayChangeFiles reports whether the owner may change the file tree that it uses.
+func (o Owner) MayChangeFiles() bool { return !o.NoFiles || o.FilesAccount() != "" }
+
+// FilesAdvice ends the message of each refusal that Owner.NoFiles causes.
+const FilesAdvice = "that needs a token made with --files, or an administrator's " +
+	"\"underlay token update --files ID\""
+
 // Mask returns a pin without the names, metadata and origins of accounts hidden from the owner.
 func (o Owner) Mask(e pinset.Entry) pinset.Entry {
 	if o.Tenant && len(e.Claims) > 1 {

@@ -2611,6 +2611,7 @@ components:
         for: { type: string, description: Name or ID of the account that it acts for. A new name makes an account. }
         max_pins: { type: integer, minimum: 1, nullable: true, description: The maximum number of the account's pins. }
         max_bytes: { type: integer, minimum: 1, nullable: true, description: The maximum total size of the account's pins. }
+        files: { type: boolean, description: "A token may change the shared `ipfs files`, and publish under the shared key `self`." }
         kind: { type: string, enum: [private, on-ipfs], description: The kind of the buckets that an S3 key creates. }
         objects_only: { type: boolean, description: "An S3 key may not create, change or delete buckets, or lift locks." }
         no_delete: { type: boolean, description: An S3 key may not delete objects either. }
@@ -2636,6 +2637,7 @@ components:
         default_kind: { type: string, description: "For a new S3 key, the kind of new buckets unless the key has one." }
         objects_only: { type: boolean }
         no_delete: { type: boolean }
+        no_files: { type: boolean, description: "The token may not change the shared `ipfs files`, or publish under the shared key `self`." }
         secret: { type: string, description: The secret of a new S3 key. }
         endpoint: { type: string, description: The URL at which to use a new S3 key. }
         region: { type: string, description: The region in which to use a new S3 key. }

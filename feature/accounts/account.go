@@ -19,8 +19,8 @@ import (
 const accountKeys = prefix + "account/"
 
 // randomAccountPrefix is the prefix of random account IDs, which an account gets if a request
-// creates it by name. Other accounts have the ID of their first credential, such as "token ID" or
-// "user NAME".
+// creates it by name, or if a removed user had the name of its user. Other accounts have the ID of
+// their first credential, such as "token ID" or "user NAME".
 const randomAccountPrefix = "account "
 
 // account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
@@ -123,7 +123,7 @@ func (e *edit) store(c *credential, w api.GrantRequest, now time.Time) error {
 	}
 	next := *old
 	next.Issuer = cmp.Or(next.Issuer, c.issuer)
-	if isNewUser := strings.HasPrefix(c.key, userKeys) && c.Account == ""; isNewUser && w.For == "" {
+	if c.isUser() && c.Account == "" && w.For == "" {
 		next.Incarnation = randomHex(idBytes)
 	}
 	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
@@ -174,9 +174,10 @@ func (e *edit) sweep(now time.Time) {
 	if excess := len(e.accounts) - maxAccounts; excess > 0 {
 		inUse := e.inUse(time.Time{}, anyCredential)
 		left := e.accountsWhere(func(a *account) bool {
-			// The account of an OpenID Connect person is never removed, because a person from another issuer
-			// could then get its ID.
-			return a.revision > 0 && !inUse[a.id] && a.Issuer == ""
+			// The account of a user or of an OpenID Connect person is never removed, because a new user
+			// with the same name, or a person from another issuer, could then get its ID.
+			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" &&
+				!strings.HasPrefix(a.id, KindUser+" ")
 		})
 		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
 		for _, a := range left[:min(len(left), excess, sweepBatch)] {
@@ -210,7 +211,7 @@ type limits struct {
 // owner returns the account of the credential.
 func (c *credential) owner() authz.Owner {
 	o := authz.Owner{Name: c.Account, Confined: !c.Scopes.Allows(access.Admin), MaxPins: c.MaxPins,
-		MaxBytes: c.MaxBytes, Publishes: c.Publishes}
+		MaxBytes: c.MaxBytes, Publishes: c.Publishes, NoFiles: c.lacksFiles()}
 	if o.Name == authz.ByCluster {
 		o.Name = ""
 	}

@@ -3,6 +3,7 @@ package accounts
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +30,8 @@ func TestCredentialsActForAccounts(t *testing.T) {
 	r[0].grant("users", `{"name": "ann", "for": "ci", "password": "correct horse", "scopes": ["pin"]}`)
 	account := "token " + first.ID
 	want := authz.Owner{Name: account, Confined: true, MaxPins: 3}
-	for _, credential := range []string{first.Token, second.Token, "ann:correct horse"} {
+	for _, credential := range []string{"ann:correct horse", first.Token, second.Token} {
+		want.NoFiles = looksLikeToken(credential)
 		if got := ownerBehind(r[1], credential); got != want {
 			t.Errorf("a credential for ci acts for %+v, want %+v", got, want)
 		}
@@ -81,26 +83,30 @@ func TestEqualNamesAreNotOneAccount(t *testing.T) {
 	r.want(400, "PUT", "/access/tokens/"+operator.ID, adminToken, `{"max_pins": 1}`)
 }
 
-// A renamed account is retired: a new user with its former name does not get it.
+// A new user gets no earlier account, whatever has had its name, unless the request names one.
 func TestNewUserWithAFormerName(t *testing.T) {
-	r := newRigs(t, 1, withAdmin)[0]
-	const kim = `{"name": "kim", "password": "correct horse", "scopes": ["pin"]}`
-	first := r.grant("users", kim)
-	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
-	if again := r.grant("users", kim); again.Account != first.Account {
-		t.Errorf("kim acts for %s, want %s", again.Account, first.Account)
+	r := newRigWithS3(t)
+	const kim = `{"name": "kim", "password": "correct horse", "scopes": ["pin"]`
+	token := r.grant("tokens", `{"name": "kim", "scopes": ["pin"]}`)
+	r.want(204, "DELETE", "/access/tokens/"+token.ID, adminToken, "")
+	earlier := []string{token.Account}
+	for _, after := range []string{"a token", "a user", "a user with an S3 key"} {
+		made := r.grant("users", kim+"}")
+		r.want(200, "PUT", "/access/users/kim", adminToken, `{"max_pins": 4}`)
+		if got := ownerBehind(r, "kim:correct horse").Name; got != made.Account ||
+			slices.Contains(earlier, got) {
+			t.Errorf("after %s, kim acts for %s, want %s and none of %q", after, got, made.Account, earlier)
+		}
+		if earlier = append(earlier, made.Account); after == "a user" {
+			r.addKey(made.Account)
+		}
+		r.want(204, "DELETE", "/access/users/kim", adminToken, "")
 	}
-	r.want(200, "PUT", "/access/accounts/kim", adminToken, `{"name": "former-kim"}`)
-	r.want(200, "PUT", "/access/users/kim", adminToken, `{"max_pins": 4}`)
-	if got := ownerBehind(r, "kim:correct horse"); got.Name != first.Account {
-		t.Errorf("after the rename kim acts for %s, want %s", got.Name, first.Account)
+	if next := r.grant("tokens", `{"name": "kim", "scopes": ["pin"]}`); next.Account != token.Account {
+		t.Errorf("the token kim acts for %s, want %s", next.Account, token.Account)
 	}
-	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
-	other := r.grant("users", kim)
-	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
-	if again := r.grant("users", kim); other.Account == first.Account ||
-		again.Account != other.Account {
-		t.Errorf("the new kim acts for %s, and then for %s", other.Account, again.Account)
+	if back := r.grant("users", kim+`, "for": "user kim"}`); back.Account != earlier[1] {
+		t.Errorf("with the old account named, kim acts for %s, want %s", back.Account, earlier[1])
 	}
 }
 

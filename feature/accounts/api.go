@@ -123,7 +123,7 @@ func refusalOf(err error) *refusal {
 // show describes a credential, with its usage according to this peer's local state.
 func (g *Guard) show(ctx context.Context, c *credential) (shown api.Grant, err error) {
 	shown = api.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
-		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
+		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account, NoFiles: c.lacksFiles()}
 	if kind, id := c.kindAndID(); kind == KindToken || kind == KindS3 {
 		shown.ID, shown.Bucket = id, c.Bucket
 		shown.Kind, shown.ObjectsOnly, shown.NoDelete = c.Kind, c.ObjectsOnly, c.NoDelete
@@ -204,7 +204,7 @@ func withBody[T any](call func(*http.Request, T) (any, error)) fault.Call {
 	}
 }
 
-// apply sets the scopes, expiry, password and S3 options that the request specifies.
+// apply sets the scopes, expiry, password and options that the request specifies.
 func (c *credential) apply(w api.GrantRequest, now time.Time, p *passwords) error {
 	if w.Scopes != nil {
 		if err := c.setScopes(w.Scopes); err != nil {
@@ -230,7 +230,7 @@ func (c *credential) apply(w api.GrantRequest, now time.Time, p *passwords) erro
 		}
 		c.Hash = hash
 	}
-	return c.applyS3Options(w)
+	return cmp.Or(c.applyFiles(w), c.applyS3Options(w))
 }
 
 func (c *credential) applyExpiry(w api.GrantRequest, now time.Time) error {

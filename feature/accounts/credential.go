@@ -51,6 +51,9 @@ type credential struct {
 	Account string `json:"account,omitempty"`
 	// Publishes is the NAME in the scope publish:NAME: the only name that the credential may publish.
 	Publishes string `json:"publishes,omitempty"`
+	// NoFiles is set in a token that was created without the option files, see lacksFiles. It is no
+	// scope, because a member of the previous release rejects a credential with an unknown scope.
+	NoFiles bool `json:"no_files,omitempty"`
 	// ParentHash is the parent's hash at issue time, so a new password invalidates the token.
 	ParentHash []byte `json:"parent_hash,omitempty"`
 	// Sealed is the secret of an S3 key. Bucket, if set, is the only bucket the key may use.
@@ -67,6 +70,7 @@ func (c *credential) kindAndID() (kind, id string) {
 }
 
 func (c *credential) isToken() bool { return strings.HasPrefix(c.key, tokenKeys) }
+func (c *credential) isUser() bool  { return strings.HasPrefix(c.key, userKeys) }
 func (c *credential) isS3() bool    { return strings.HasPrefix(c.key, s3Keys) }
 
 func (c *credential) String() string {
@@ -147,7 +151,7 @@ func (s *snapshot) add(v pinset.Value) error {
 }
 
 // find returns the credential with a key, or nil. An issued token is returned with its parent's
-// account and quota, and with at most its parent's scopes and lifetime.
+// account, quota and NoFiles, and with at most its parent's scopes and lifetime.
 func (s *snapshot) find(key string) *credential {
 	c := s.byKey[key]
 	if c == nil || c.Parent == "" {
@@ -159,7 +163,7 @@ func (s *snapshot) find(key string) *credential {
 	}
 	child := *c
 	child.Scopes = child.Scopes.Full() & parent.Scopes.Full()
-	child.Account, child.limits = parent.Account, parent.limits
+	child.Account, child.limits, child.NoFiles = parent.Account, parent.limits, parent.NoFiles
 	if !parent.Expires.IsZero() && (child.Expires.IsZero() || parent.Expires.Before(child.Expires)) {
 		child.Expires = parent.Expires
 	}

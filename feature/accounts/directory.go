@@ -50,9 +50,9 @@ func (s *snapshot) personFor(who Identity) string {
 }
 
 // IncarnationOf returns an account's incarnation from this peer's applied state. That is a random
-// ID that changes when a new user inherits the account from an earlier user of the same name.
-// Rights that others have granted to the account must end then, because the user may be another
-// person.
+// ID that differs between two users whose accounts have the same ID, as after a restore or beside
+// a member of an earlier release. Rights that others have granted to the account must end then,
+// because the user may be another person.
 func IncarnationOf(ctx context.Context, s records.State, id string) (string, error) {
 	table := records.Table[account]{State: s, Prefix: accountKeys,
 		Codec: records.JSON[account](version)}

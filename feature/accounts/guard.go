@@ -75,6 +75,8 @@ type Guard struct {
 
 	// handOver transfers all resources of one account to another, see peer.Peer.HandOver.
 	handOver func(ctx context.Context, from string, to authz.Owner) (map[string]int, error)
+	// hasPrivateObjects is nil if the peer has no buckets, see UsePrivateObjects.
+	hasPrivateObjects func(ctx context.Context, account string) (bool, error)
 }
 
 // New returns a guard for the credentials in a registry. Until UseRoutes is called, the guard knows

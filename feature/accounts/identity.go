@@ -25,6 +25,8 @@ type Identity struct {
 	credential *credential // the caller's stored credential, or nil
 	kubo       *kuboUser   // the matching kubo authorization; nil unless Kind is KindKubo
 	person     string      // the name of the user or token for change histories, see PersonOf
+
+	adminSession adminSession // set in a session of the admin token
 }
 
 // The kinds of Identity.

@@ -34,6 +34,7 @@ func (g *Guard) makeToken(r *http.Request, w api.GrantRequest) (any, error) {
 		return nil, invalid("password: a token has none")
 	}
 	c, secret := g.mintToken(r, w.Name)
+	c.NoFiles = true // unless the request has the option files
 	s, err := g.add(r.Context(), c, w)
 	s.Token = secret
 	return s, err
@@ -68,8 +69,9 @@ func (g *Guard) add(ctx context.Context, c *credential, w api.GrantRequest) (api
 	if err := c.apply(w, g.now(), g.passwords); err != nil {
 		return api.Grant{}, err
 	}
-	authz.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
-		c.s3Options)
+	authz.Describe(ctx, "create %s %q: %s%s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
+		c.s3Options, describeFiles(w))
+	var stored *credential
 	err := g.registry.change(ctx, func(e *edit) error {
 		settings := g.settings.Load()
 		first := !e.exists && settings.open && settings.admin == nil && len(g.kuboUsers()) == 0
@@ -80,13 +82,20 @@ func (g *Guard) add(ctx context.Context, c *credential, w api.GrantRequest) (api
 			return invalid("scopes: the first credential must have admin, because otherwise " +
 				"nobody could create another")
 		}
+		if w.For == "" {
+			if err := g.checkRenewal(ctx, e.snapshot, c); err != nil {
+				return err
+			}
+		}
 		e.sweep(g.now())
-		return e.store(c, w, g.now())
+		// store fills in the account, which a retry after a conflict must choose again.
+		stored = new(*c)
+		return cmp.Or(e.store(stored, w, g.now()), g.checkWithdrawal(ctx, nil, stored, w))
 	})
 	if err != nil {
 		return api.Grant{}, err
 	}
-	return g.show(ctx, c)
+	return g.show(ctx, stored)
 }
 
 // issue serves IPFS Cluster's POST /token: it creates a short-lived token for the caller.
@@ -170,14 +179,14 @@ func (g *Guard) update(r *http.Request, key string,
 			return err
 		}
 		changed = &next
-		authz.Describe(r.Context(), "change %s %q: %s%s, for %s, new password: %t", old, old.Name,
-			next.Scopes, next.s3Options, cmp.Or(w.For, old.Account), w.Password != "")
+		authz.Describe(r.Context(), "change %s %q: %s%s%s, for %s, new password: %t", old, old.Name,
+			next.Scopes, next.s3Options, describeFiles(w), cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.canReplaceAdmin(old, g.now()) {
 			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
 				return err
 			}
 		}
-		return e.store(&next, w, g.now())
+		return cmp.Or(e.store(&next, w, g.now()), g.checkWithdrawal(r.Context(), old, &next, w))
 	})
 	return changed, err
 }

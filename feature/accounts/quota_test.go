@@ -38,10 +38,11 @@ func TestRequestsActForTheirCredential(t *testing.T) {
 		want             authz.Owner
 	}{
 		{"token", token, authz.Owner{Name: "token " + id, Confined: true, MaxPins: 3,
-			MaxBytes: 4000}},
+			MaxBytes: 4000, NoFiles: true}},
 		{"user", "alice:correct horse", authz.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
 		{"token of a user", child.Token, authz.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
-		{"token without a quota", free, authz.Owner{Name: "token " + freeID, Confined: true}},
+		{"token without a quota", free, authz.Owner{Name: "token " + freeID, Confined: true,
+			NoFiles: true}},
 		{"administrator", adminToken, authz.Owner{}},
 	} {
 		if got := ownerBehind(r[1], c.credential); got != c.want {
@@ -55,7 +56,7 @@ func TestRequestsActForTheirCredential(t *testing.T) {
 		t.Errorf("after a change, pins count for %+v", got)
 	}
 	if got := ownerBehind(r[0], token); got != (authz.Owner{Name: "token " + id, Confined: true,
-		MaxPins: 1}) {
+		MaxPins: 1, NoFiles: true}) {
 		t.Errorf("after a change, pins count for %+v", got)
 	}
 	r[1].want(200, "PUT", "/access/tokens/"+id, adminToken, `{"max_pins": null}`)

@@ -87,19 +87,3 @@ func TestRenewalPrefersTheUnusedAccount(t *testing.T) {
 		t.Errorf("the new token acts for %s, want %s", next.Account, unused.Account)
 	}
 }
-
-// This holds for the first user with a name, and for a later one whose predecessor was renamed.
-func TestRenewedUserKeepsAccountWithS3Key(t *testing.T) {
-	r := newRigWithS3(t)
-	const kim = `{"name": "kim", "password": "correct horse", "scopes": ["pin"]}`
-	for _, which := range []string{"first", "second"} {
-		old := r.grant("users", kim)
-		r.addKey(old.Account)
-		r.want(204, "DELETE", "/access/users/kim", adminToken, "")
-		if next := r.grant("users", kim); next.Account != old.Account {
-			t.Fatalf("the %s kim acts for %s, want %s", which, next.Account, old.Account)
-		}
-		r.want(204, "DELETE", "/access/users/kim", adminToken, "")
-		r.want(200, "PUT", "/access/accounts/kim", adminToken, fmt.Sprintf(`{"name": %q}`, which))
-	}
-}

@@ -2,13 +2,9 @@ package accounts
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -58,8 +54,8 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 			g.logger.Warn("a sign-in with the admin token may be missing in the audit log", "client",
 				r.RemoteAddr, "error", err)
 		}
-		end := g.now().Add(sessionLifetime)
-		return cookie(r, sessionCookie, adminSession(g.settings.Load().admin, end), sessionLifetime), nil
+		value := newAdminSession(g.now().Add(sessionLifetime)).sign(g.settings.Load().admin)
+		return cookie(r, sessionCookie, value, sessionLifetime), nil
 	case who.credential == nil:
 		return nil, refuse(http.StatusForbidden, "%s cannot open the console", who)
 	}
@@ -77,17 +73,21 @@ func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error
 // SignOut ends the session of a request that the guard has admitted. The returned cookie clears the
 // browser's session cookie.
 func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
-	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
-		authz.Describe(r.Context(), "sign out")
-		err := g.registry.change(r.Context(), func(e *edit) error {
+	var err error
+	authz.Describe(r.Context(), "sign out")
+	switch who := IdentityOf(r.Context()); {
+	case who.adminSession != "":
+		err = g.endAdminSession(r.Context(), who.adminSession)
+	case who.Session:
+		err = g.registry.change(r.Context(), func(e *edit) error {
 			if e.byKey[who.credential.key] != nil {
 				e.delete(who.credential.key)
 			}
 			return nil
 		})
-		if err != nil {
-			return nil, err
-		}
+	}
+	if err != nil {
+		return nil, err
 	}
 	return cookie(r, sessionCookie, "", -time.Second), nil
 }
@@ -139,15 +139,21 @@ func (g *Guard) session(r *http.Request) (Identity, *refusal) {
 // sessions returns the valid sessions among the cookies of a request.
 func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 	var tokens []string
-	admin := g.settings.Load().admin
 	for _, c := range cookies(r, sessionCookie) {
 		if looksLikeToken(c.Value) {
 			tokens = append(tokens, c.Value)
-		} else if admin != nil && isAdminSession(admin, c.Value, g.now()) {
-			valid = append(valid, Identity{Kind: KindSettings, Scopes: access.Admin, Session: true})
+			continue
+		}
+		session, err := g.checkAdminSession(r.Context(), c.Value)
+		if err != nil {
+			return nil, unavailable(err)
+		}
+		if session != "" {
+			valid = append(valid, Identity{Kind: KindSettings, Scopes: access.Admin, Session: true,
+				adminSession: session})
 		}
 	}
-	// Only issued tokens are checked against the leader, and no cookie holds one.
+	// Only issued tokens need a leader, and no cookie holds one.
 	if len(tokens) == 0 {
 		return valid, nil
 	}
@@ -167,10 +173,11 @@ func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 	return valid, nil
 }
 
-// snapshot returns the credentials against which a request is checked. Without a leader, a read of
-// the console gets the cached credentials with stale set, so that the console can show the outage.
+// snapshot returns the credentials against which a request is checked. Without a leader, a request
+// for a page about the outage gets the cached credentials, with stale set. The credential may have
+// been revoked, so no other page opens.
 func (g *Guard) snapshot(r *http.Request) (s *snapshot, stale bool, fault *refusal) {
-	ctx, reads := r.Context(), readsConsole(r)
+	ctx, reads := r.Context(), readsOutagePage(r)
 	if reads {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, readTimeout)
@@ -188,6 +195,13 @@ func (g *Guard) snapshot(r *http.Request) (s *snapshot, stale bool, fault *refus
 
 func readsConsole(r *http.Request) bool {
 	return r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path+"/", consolePath)
+}
+
+// readsOutagePage reports whether a request reads the console's overview, or the connections and
+// charts of Health. Neither names any content during an outage.
+func readsOutagePage(r *http.Request) bool {
+	page := strings.TrimPrefix(r.URL.Path+"/", consolePath)
+	return readsConsole(r) && slices.Contains([]string{"", "/", "health/", "health/hour/"}, page)
 }
 
 // opensPage reports whether the request is a browser navigating to a console page.
@@ -211,26 +225,10 @@ func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {
 		return ""
 	}
-	if _, stale, _ := g.snapshot(r); stale {
+	ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
+	defer cancel()
+	if _, err := g.registry.current(ctx); err != nil && !g.state.Now().Refuses(peerstate.Rules) {
 		return ""
 	}
 	return SignInPath + "?" + url.Values{"next": {r.URL.RequestURI()}}.Encode()
-}
-
-// adminSession returns the value of a session cookie for the admin token. Such a session is not
-// replicated. It is valid on every peer with the same admin token, even without a leader.
-func adminSession(admin []byte, end time.Time) string {
-	at := strconv.FormatInt(end.Unix(), 10)
-	mac := hmac.New(sha256.New, admin)
-	mac.Write([]byte("session until " + at))
-	return at + "." + hex.EncodeToString(mac.Sum(nil))
-}
-
-func isAdminSession(admin []byte, value string, now time.Time) bool {
-	at, _, _ := strings.Cut(value, ".")
-	end, err := strconv.ParseInt(at, 10, 64)
-	if err != nil || !now.Before(time.Unix(end, 0)) {
-		return false
-	}
-	return hmac.Equal([]byte(value), []byte(adminSession(admin, time.Unix(end, 0))))
 }

@@ -170,7 +170,42 @@ func TestSessionOfAdminToken(t *testing.T) {
 	}
 }
 
-// Without a leader the last known credentials are enough to read the console, and nothing else.
+// A sign-out ends a session of the admin token on every peer, and no other one.
+func TestSignOutOfAdminToken(t *testing.T) {
+	t.Parallel()
+	rigs := newRigs(t, 2, withAdmin)
+	r := rigs[0]
+	other, ended := r.signIn("", adminToken), r.signIn("", adminToken)
+	rigs[1].browse("GET", "/pins", ended) // the other peer takes a lease
+	r.inSession(ended, r.signOut)
+	next := r.signIn("", adminToken)
+	expect := func(peer *rig, when string) {
+		for session, want := range map[*http.Cookie]int{ended: 401, other: passed, next: passed} {
+			if got := peer.browse("GET", "/pins", session).Code; got != want {
+				t.Errorf("%s: status %d, want %d", when, got, want)
+			}
+		}
+	}
+	expect(rigs[0], "on the same peer")
+	expect(rigs[1], "on another peer")
+	rigs[1].values.Cut(true)
+	expect(rigs[1], "without a leader")
+	if r.registry.hasCredentials() {
+		t.Error("the sign-out counts as a credential")
+	}
+	rigs[1].inSession(next, func(q *http.Request) {
+		if _, err := rigs[1].guard.SignOut(q); err == nil {
+			t.Error("a sign-out without a leader reports success")
+		}
+	})
+	r.clockOffset.Store(int64(sessionLifetime + expiredRetention + time.Minute))
+	r.inSession(r.signIn("", adminToken), r.signOut)
+	if left, err := r.values.Values(t.Context(), signOutKeys); len(left) != 1 {
+		t.Errorf("after two days these sign-outs are left: %v, %v", left, err)
+	}
+}
+
+// Without a leader the last known credentials open the pages about the outage, and nothing else.
 func TestConsoleWithoutLeader(t *testing.T) {
 	t.Parallel()
 	rigs, _ := withAnn(t)
@@ -182,17 +217,24 @@ func TestConsoleWithoutLeader(t *testing.T) {
 		method, path, credential string
 		want                     int
 	}{
+		{"GET", "/ui/", "ann:ann's password", passed},
+		{"GET", "/ui/", "ann:a wrong password", 401},
 		{"GET", "/ui/health", "ann:ann's password", passed},
-		{"GET", "/ui/health", "ann:a wrong password", 401},
+		{"GET", "/ui/health/hour", "ann:ann's password", passed},
+		{"GET", "/ui/pins", "ann:ann's password", 503},
+		{"GET", "/ui/pins/x/download", "ann:ann's password", 503},
+		{"GET", "/ui/buckets", "ann:ann's password", 503},
 		{"POST", "/ui/pins", "ann:ann's password", 503},
 		{"GET", "/pins", "ann:ann's password", 503},
 	} {
 		r.want(c.want, c.method, c.path, c.credential, "")
 	}
-	if got := r.browse("GET", "/ui/health", session).Code; got != passed {
-		t.Errorf("a session: status %d", got)
+	for path, want := range map[string]int{"/ui/": passed, "/ui/pins": 503, "/ui/history": 503} {
+		if got := r.browse("GET", path, session).Code; got != want {
+			t.Errorf("%s in a session: status %d, want %d", path, got, want)
+		}
 	}
-	if w := r.browse("GET", "/ui/health", nil); w.Code != 401 || len(w.Header()["Www-Authenticate"]) == 0 {
+	if w := r.browse("GET", "/ui/pins", nil); w.Code != 401 || len(w.Header()["Www-Authenticate"]) == 0 {
 		t.Errorf("without a session the browser cannot ask for the password: %d", w.Code)
 	}
 }

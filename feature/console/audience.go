@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/underlay/underlay/consensus/authz"
-	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -49,13 +48,12 @@ func audiences(c *call) (all []audience) {
 			"Publish"})
 	}
 	if canChoose && c.hasBuckets && c.can(bucketsRoot, both) {
-		others := "Administrators can open it too."
-		if accounts.IdentityOf(c.ctx).Anonymous() {
-			others = "Without a sign-in, all users of this console can open it too."
-		}
 		all = append(all, audience{forLink, "link", "People with the link",
-			"Stored encrypted. The link expires, and you can revoke it.", "Create link"},
-			audience{forMe, "lock", "Only me", "Stored encrypted. " + others, "Store"})
+			"Stored encrypted. The link expires, and you can revoke it.", "Create link"})
+		if !isAnonymous(c) {
+			all = append(all, audience{forMe, "lock", "Only me",
+				"Stored encrypted. Administrators can open it too.", "Store"})
+		}
 	}
 	if !c.isTenant() && c.can(addRoot, access.Add) {
 		all = append(all, audience{forCID, "content", "Anybody who learns its CID",
@@ -71,11 +69,20 @@ func audienceOf(c *call, who string) (audience, error) {
 	if i := slices.IndexFunc(all, func(a audience) bool { return a.Value == who }); i >= 0 {
 		return all[i], nil
 	}
+	if who == forMe && isAnonymous(c) {
+		return audience{}, errNeedsSignIn()
+	}
 	if slices.Contains([]string{forAnybody, forLink, forMe, forCID}, who) {
 		return audience{}, fault.Errorf(http.StatusForbidden,
 			"you may not add content for %q; choose another answer", who)
 	}
 	return audience{}, badRequest("choose who may see it")
+}
+
+// errNeedsSignIn refuses private files in a console whose users all share one account.
+func errNeedsSignIn() error {
+	return fault.Errorf(http.StatusForbidden, "this console has no sign-in, so all its users could "+
+		"open your private files; create a user on the page Admin first")
 }
 
 // storeFor stores an upload for the audience in the form field "who".

@@ -48,6 +48,7 @@ func (pg *bucketPages) routes() []route {
 // bucket.
 type bucketsData struct {
 	CanChange, IsAdmin bool
+	CanUpload          bool // to the open bucket
 	Done               notice
 	Rows               []objectRow
 	Mirrors            []mirrorCard // set only for tenants, because they have no overview
@@ -141,6 +142,7 @@ func (pg *bucketPages) bucketPage(c *call) error {
 func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
+	d.CanUpload = d.CanChange && takesUploads(c, b)
 	d.Bucket, d.State, d.IsAdmin = b, b.ToAPI(), c.can(keysRoot, access.Admin)
 	d.Prefix, d.Search = c.r.FormValue("prefix"), c.r.FormValue("q")
 	d.Breadcrumbs = []anchor{{Path: bucketsRoot, Title: "Buckets"}}

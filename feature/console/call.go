@@ -37,6 +37,7 @@ type baseHandler struct {
 	commands    commandRunner
 	clock       interface{ Now() time.Time } // returns the cluster's time
 	accountName func(id string) string
+	sites       Sites
 	gateway     Gateway
 	hasBuckets  bool // buckets are available, so private uploads are possible
 	version     string

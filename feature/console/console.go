@@ -89,6 +89,7 @@ type Sites interface {
 	History(ctx context.Context, address string, limit int) ([]api.NameChange, error)
 	Domains(ctx context.Context, address string) ([]api.Domain, error)
 	Remove(ctx context.Context, address string) error
+	CheckSelf(ctx context.Context, ipns string) error
 }
 
 // Survey requests a value of type T from all members, and returns their replies.
@@ -108,6 +109,7 @@ func New(s Sources) *Console {
 		templates: loadPages(files), overview: s.Overview, api: s.API,
 		commands: commandRunner{s.Commands}, clock: s.Pins, accountName: s.AccountName,
 		gateway: s.Gateway, hasBuckets: s.Buckets != nil, version: s.Version, logger: s.Logger,
+		sites: s.Sites,
 	}}
 	for _, page := range slices.Concat(contentRoutes(s), clusterRoutes(s), files.routes()) {
 		pattern := page.method + " " + page.path

@@ -72,6 +72,9 @@ func createCredential(c *call, route string) (created api.Grant, err error) {
 func grantRequest(c *call) (api.GrantRequest, error) {
 	wanted := api.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
 		For: c.field("for")}
+	if c.field("files") != "" {
+		wanted.Files = new(true)
+	}
 	if text := c.field("bytes"); text != "" {
 		bytes, err := human.ParseSize(text)
 		if err != nil {

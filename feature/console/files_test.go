@@ -274,13 +274,23 @@ func TestFilesScopes(t *testing.T) {
 		accounts.Options{Settings: accounts.Settings{AdminToken: "admin"}}, pages.Feature().Routes...)
 	h := guard.Wrap(pages, accounts.Private)
 	make := func(scopes string) string {
+		more := ""
+		if scopes == `"pin", "add"` || scopes == `"admin"` {
+			more = `, "files": true`
+		}
 		w := post(h, "/access/tokens", "application/json",
-			strings.NewReader(`{"name": "x", "scopes": [`+scopes+`]}`), "Authorization", "Bearer admin")
+			strings.NewReader(`{"name": "x", "scopes": [`+scopes+`]`+more+`}`), "Authorization",
+			"Bearer admin")
 		var made struct{ Token string }
 		if err := json.Unmarshal(w.Body.Bytes(), &made); err != nil {
 			t.Fatalf("%v: %s", err, w.Body)
 		}
 		return "Bearer " + made.Token
+	}
+	withoutFiles := get(h, "/ui/files?path=/d", "Authorization", make(`"add", "pin"`))
+	if page := withoutFiles.Body.String(); strings.Contains(page, `class="upload`) ||
+		!strings.Contains(page, "--files") {
+		t.Errorf("a token without the option files gets a form, or no notice:\n%s", page)
 	}
 	for scopes, c := range map[string]struct{ adds, changes bool }{
 		`"read"`: {}, `"pin"`: {}, `"add"`: {adds: true}, `"pin", "add"`: {true, true},

@@ -97,7 +97,7 @@ func (pg *treePages) describeName(c *call, d *itemData, n api.Name) error {
 		return err
 	}
 	p := &nameData{Name: n, Changes: pg.history.changeLines(c, changes), Problems: problemsOf(n),
-		CanManage: mayManage(c, n.Account), CanDeny: c.can(adminRoot, access.Admin)}
+		CanManage: mayManage(c, n), CanDeny: c.can(adminRoot, access.Admin)}
 	d.Versioned = true
 	d.CanChange = mayEdit(c, n)
 	if c.r.URL.Query().Has("done") && len(p.Changes) > 0 {
@@ -130,7 +130,7 @@ func (pg *treePages) domainsPage(c *call, t fileTree) error {
 		return err
 	}
 	return c.show("domains", "Domains of "+t.Title, map[string]any{
-		"Base": t.Base, "Checks": checks, "CanManage": mayManage(c, t.name.Account)})
+		"Base": t.Base, "Checks": checks, "CanManage": mayManage(c, *t.name)})
 }
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
@@ -171,7 +171,7 @@ func (pg *treePages) checkLatest(c *call, t fileTree, undo string) error {
 	changes, err := pg.sites.History(c.ctx, t.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
 		// Report the outdated undo only if the user may change the name; others are refused later.
-		(mayManage(c, t.name.Account) || mayEdit(c, *t.name)) {
+		(mayManage(c, *t.name) || mayEdit(c, *t.name)) {
 		return errStaleForm(t.Title)
 	}
 	return err

@@ -20,9 +20,15 @@ const missingScopesNotice = "Your account is not allowed to make changes here. "
 
 func mayPublish(c *call) bool { return c.can(namesRoot, access.Add|access.Pin) }
 
-// mayManage reports whether the user may make all changes to the names of an account.
-func mayManage(c *call, account string) bool {
-	return mayPublish(c) && authz.OwnerOf(c.ctx).May(authz.Change, authz.KindKey, account)
+// isClosed reports whether a name has the shared key self, and the user may not change it.
+func isClosed(c *call, n api.Name) bool {
+	return authz.OwnerOf(c.ctx).NoFiles && c.sites.CheckSelf(c.ctx, n.IPNS) != nil
+}
+
+// mayManage reports whether the user may make all changes to a name.
+func mayManage(c *call, n api.Name) bool {
+	return mayPublish(c) && authz.OwnerOf(c.ctx).May(authz.Change, authz.KindKey, n.Account) &&
+		!isClosed(c, n)
 }
 
 // owns reports whether a name belongs to the user's own account.
@@ -31,7 +37,7 @@ func owns(c *call, n api.Name) bool { return n.Account == authz.OwnerOf(c.ctx).N
 // mayEdit reports whether the user may change the content of a name now.
 func mayEdit(c *call, n api.Name) bool {
 	isEditor := mayPublish(c) && slices.Contains(n.Editors, authz.OwnerOf(c.ctx).Name)
-	return n.Gone == nil && (isEditor || mayManage(c, n.Account))
+	return n.Gone == nil && (isEditor && !isClosed(c, n) || mayManage(c, n))
 }
 
 // mayUndo reports whether the user may revert the latest change of a name.
@@ -39,7 +45,7 @@ func (nh nameHistory) mayUndo(c *call, did api.NameChange) bool {
 	switch {
 	case did.Undo == nil || !mayPublish(c):
 		return false
-	case mayManage(c, did.Account):
+	case mayManage(c, api.Name{IPNS: did.IPNS, Account: did.Account}):
 		return true
 	case did.Undo.NeedsOwner():
 		return false
@@ -56,8 +62,10 @@ func explainLimits(c *call, t fileTree, p string) string {
 	switch {
 	case n == nil && t.Base != filesRoot:
 		return "The files in a pin cannot be changed. A published folder can."
-	case n == nil && mayChangeFiles(c), n != nil && mayManage(c, n.Account):
+	case n == nil && mayChangeFiles(c), n != nil && mayManage(c, *n):
 		return ""
+	case mayPublish(c) && (n == nil || isClosed(c, *n)):
+		return "This token may not change what all accounts share; " + authz.FilesAdvice + "."
 	case n != nil && !mayPublish(c) && slices.Contains(n.Editors, authz.OwnerOf(c.ctx).Name):
 		return "This is shared with you, but your account is not allowed to make changes. An " +
 			"administrator can allow it."
@@ -78,7 +86,9 @@ func explainLimits(c *call, t fileTree, p string) string {
 		"you.", owner, contact)
 }
 
-func mayChangeFiles(c *call) bool { return c.can(filesRoot+"/folder", access.Add|access.Pin) }
+func mayChangeFiles(c *call) bool {
+	return c.can(filesRoot+"/folder", access.Add|access.Pin) && authz.OwnerOf(c.ctx).MayChangeFiles()
+}
 
 // contactFor says whom to ask about an account's resources. It always includes an administrator,
 // because the account may belong to a program.

@@ -37,6 +37,9 @@ func (pg *bucketPages) withObjectFolder(handle func(objectFolder) error) handler
 		if err != nil {
 			return err
 		}
+		if !takesUploads(c, b) {
+			return errNeedsSignIn()
+		}
 		return handle(folderOf(c, b, may, c.r.URL.Query().Get("prefix")))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
@@ -76,8 +77,14 @@ func barOf(used, all uint64) bar {
 
 // overviewPage shows the state of the whole cluster.
 func (pg *overviewPages) overviewPage(c *call) error {
-	d := overviewData{Actions: make(map[string][]action), Backup: backupLine(c.cluster),
-		Mirrors: mirrorCards(c)}
+	// A credential that no leader has confirmed may be revoked, so the page then names no content.
+	confirmed := !accounts.IdentityOf(c.ctx).Stale
+	d := overviewData{Actions: make(map[string][]action)}
+	if confirmed {
+		d.Backup, d.Mirrors = backupLine(c.cluster), mirrorCards(c)
+	} else {
+		c.cluster.Alerts = alertsOfOutage(c.cluster.Alerts)
+	}
 	for _, p := range c.cluster.Peers {
 		if !p.Edge {
 			d.Used += p.Disk.Used
@@ -89,15 +96,22 @@ func (pg *overviewPages) overviewPage(c *call) error {
 	}
 	for _, a := range actions() {
 		for _, kind := range a.alerts {
-			if c.can(a.Path, a.need) {
+			if confirmed && c.can(a.Path, a.need) {
 				d.Actions[kind] = append(d.Actions[kind], a)
 			}
 		}
 	}
-	if left := c.cluster.Unfinished(); left.Queued+left.Pinning > 0 {
+	if left := c.cluster.Unfinished(); confirmed && left.Queued+left.Pinning > 0 {
 		d.Fetching = pg.copiesInProgress(c)
 	}
 	return c.show("overview", "Overview", d)
+}
+
+// alertsOfOutage returns the alerts that can explain why the cluster has no leader.
+func alertsOfOutage(all []api.Alert) []api.Alert {
+	kinds := []string{api.AlertLeader, api.AlertDown, api.AlertSick, api.AlertDisk, api.AlertLinks}
+	return slices.DeleteFunc(slices.Clone(all),
+		func(a api.Alert) bool { return !slices.Contains(kinds, a.Kind) })
 }
 
 // actions lists the links and buttons that the overview shows beside alerts.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/proxy/access"
 )
 
 // Names of peers are escaped.
@@ -53,4 +55,20 @@ func TestOverviewWithoutLeader(t *testing.T) {
 		"<strong>Peer away does not answer.</strong> Last answer: 1m ago.", "1.0 GiB of 4.0 GiB",
 		"64.0 MiB of 1.0 GiB", "1\u202f234\u202f567", `<span class="badge bad">does not answer</span>`,
 		"Full in 12 days at the current rate", `<rect width="25"`, "Nothing can be changed.")
+}
+
+// A credential that no leader has confirmed sees the outage, and no names of content.
+func TestOverviewForUnconfirmedCredential(t *testing.T) {
+	pages := newConsole(t, &fake{overview: api.Overview{Alerts: []api.Alert{
+		{Kind: api.AlertDown, Text: "Peer away does not answer."},
+		{Kind: api.AlertPins, Text: "The pin salaries is missing."}}}})
+	for _, stale := range []bool{false, true} {
+		who := accounts.Identity{Kind: accounts.KindUser, Name: "ann", Scopes: access.Read, Stale: stale}
+		page := get(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			pages.ServeHTTP(w, r.WithContext(access.WithCaller(r.Context(), who)))
+		}), "/ui/").Body.String()
+		if !strings.Contains(page, "Peer away") || strings.Contains(page, "salaries") == stale {
+			t.Errorf("stale: %t:\n%s", stale, page)
+		}
+	}
 }

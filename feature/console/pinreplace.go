@@ -22,7 +22,7 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 	}
 	for _, pl := range names {
 		if n := pl.name; n.Current().Target() == "/ipfs/"+old.Cid.String() && n.Gone == nil &&
-			mayManage(c, n.Account) {
+			mayManage(c, *n) {
 			if _, err := replaceItem(c, pl, "/"); err != nil {
 				return err
 			}

@@ -36,6 +36,12 @@ type privateStore struct {
 	shares  *shares.Store
 }
 
+// takesUploads reports whether the user may upload from the page of a bucket. Private uploads need
+// a sign-in.
+func takesUploads(c *call, b *buckets.Bucket) bool {
+	return !isAnonymous(c) || !b.IsPersonal()
+}
+
 // isOwnPrivateBucket reports whether a bucket is for the user's private uploads.
 func isOwnPrivateBucket(c *call, b *buckets.Bucket) bool {
 	return b.Account == authz.OwnerOf(c.ctx).Name && b.TakesPersonalFiles()

@@ -46,6 +46,7 @@ func TestAPI(t *testing.T) {
 		"grants":             testGrants,
 		"grantees":           testGrantees,
 		"signature-v2":       testSignatureV2,
+		"renewals":           testRenewals,
 		"signing-keys":       testSigningKeys,
 		"links":              testLinks,
 		"forms":              testForms,

@@ -50,6 +50,7 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 		DefaultKind: o.DefaultKind})
 	p.Replicated().Quotas.SetInterimFinder(store.InterimPins)
 	o.Sites.UseBuckets(store.BucketOfSite)
+	o.Accounts.UsePrivateObjects(store.HasPrivateObjects)
 	links := shares.New(p.Replicated(), store, p.Now)
 	if !o.Listens {
 		return &Service{buckets: store, shares: links}, nil

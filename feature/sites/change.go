@@ -208,6 +208,9 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 			return change{}, err
 		}
 	}
+	if err := s.o.Keys.CheckSelf(ctx, n.key); err != nil {
+		return change{}, err
+	}
 	return change{target: n, account: n.Account, newKey: newKey}, nil
 }
 

@@ -117,6 +117,15 @@ func (s *Sites) Get(ctx context.Context, address string) (api.Name, error) {
 	return s.withCopies(ctx, n.Site)
 }
 
+// CheckSelf is keys.Keys.CheckSelf for an IPNS name.
+func (s *Sites) CheckSelf(ctx context.Context, id string) error {
+	n, err := ipns.NameFromString(id)
+	if err != nil {
+		return err
+	}
+	return s.o.Keys.CheckSelf(ctx, keys.Key{Name: n})
+}
+
 // Domains checks the custom domains of a name, which takes a few seconds at most.
 func (s *Sites) Domains(ctx context.Context, address string) ([]api.Domain, error) {
 	n, err := s.Get(ctx, address)

@@ -36,12 +36,16 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		req.Header.Set(actionHeader, encodeAction(req.Context(), action))
 	}
 	if o != (authz.Owner{}) {
-		req.Header.Set(accountHeader, url.Values{
+		values := url.Values{
 			"name": {o.Name}, "pins": {strconv.FormatUint(o.MaxPins, 10)},
 			"bytes":    {strconv.FormatUint(o.MaxBytes, 10)},
 			"confined": {strconv.FormatBool(o.Confined)}, "apart": {strconv.FormatBool(o.Tenant)},
 			"publishes": {o.Publishes},
-		}.Encode())
+		}
+		if o.NoFiles {
+			values.Set("no-files", "true")
+		}
+		req.Header.Set(accountHeader, values.Encode())
 	}
 	return t.RoundTripper.RoundTrip(req)
 }
@@ -76,7 +80,7 @@ func parseOwner(sent string) (o authz.Owner, err error) {
 	}
 	o.Name, o.Confined = values.Get("name"), values.Get("confined") == "true"
 	o.Tenant = values.Get("apart") == "true"
-	o.Publishes = values.Get("publishes")
+	o.Publishes, o.NoFiles = values.Get("publishes"), values.Get("no-files") == "true"
 	pins, pinsErr := strconv.ParseUint(values.Get("pins"), 10, 64)
 	bytes, bytesErr := strconv.ParseUint(values.Get("bytes"), 10, 64)
 	o.MaxPins, o.MaxBytes = pins, bytes

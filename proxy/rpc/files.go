@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -110,6 +111,12 @@ func routeFiles(files Files, next *member.Router) http.Handler {
 		// A CORS preflight runs no command, and has no owner.
 		if r.Method == http.MethodOptions || use == filesUnused {
 			next.ServeHTTP(w, r)
+			return
+		}
+		// The check comes before the forwarding, because a leader of the previous release lacks it.
+		if use != filesRead && !authz.OwnerOf(r.Context()).MayChangeFiles() {
+			writeFailure(w, fault.Errorf(http.StatusForbidden,
+				"this token may not change the files that all accounts share; %s", authz.FilesAdvice))
 			return
 		}
 		named, known := next.Resolve(w, r) // an unknown peer is refused even if the leader is used

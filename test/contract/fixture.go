@@ -51,7 +51,7 @@ func (t *fixture) newAccount(prefix string) account {
 	t.Helper()
 	name := unique(prefix)
 	grant, err := t.admin().Grant(t.Context(), client.Tokens,
-		api.GrantRequest{Name: name, Scopes: []string{"add", "pin"}})
+		api.GrantRequest{Name: name, Scopes: []string{"add", "pin"}, Files: new(true)})
 	t.must("create a token", err)
 	key, err := t.admin().CreateS3Key(t.Context(),
 		api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name, Kind: api.OnIPFS}})

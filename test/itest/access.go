@@ -34,9 +34,18 @@ func (b bearerTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return b.RoundTripper.RoundTrip(req)
 }
 
-// MakeToken creates a token through the peer. scopes are the elements of a JSON list.
+// MakeToken creates a token through the peer. scopes are the elements of a JSON list. A token
+// with the scope admin may also change the shared files.
 func (p *Peer) MakeToken(name, scopes string) (id, token string, err error) {
-	answer, err := p.post("/access/tokens", fmt.Sprintf(`{"name": %q, "scopes": [%s]}`, name, scopes))
+	fields := fmt.Sprintf(`"name": %q, "scopes": [%s]`, name, scopes)
+	var answer []byte
+	if scopes == `"admin"` {
+		answer, err = p.post("/access/tokens", "{"+fields+`, "files": true}`)
+	}
+	// Earlier releases refuse the option, and their tokens do not need it.
+	if scopes != `"admin"` || err != nil && strings.Contains(err.Error(), "files") {
+		answer, err = p.post("/access/tokens", "{"+fields+"}")
+	}
 	if err != nil {
 		return "", "", err
 	}

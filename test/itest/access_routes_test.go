@@ -158,7 +158,7 @@ func TestAddsReachNothingElse(t *testing.T) {
 		{"nocopy=true", own, `"add"`, 403}, {"nocopy", own, `"add", "pin"`, 403},
 		{"raw-leaves=true&nocopy=1", p.API + "/healthz", `"add"`, 403},
 		{"nocopy=false", own, `"add"`, 200}, {"to-files=/mine", "", `"add"`, 403},
-		{"to-files=/mine", "", `"add", "pin"`, 200},
+		{"to-files=/mine", "", `"add", "pin"`, 403}, {"to-files=/mine", "", `"admin"`, 200},
 	} {
 		if status, err := addNamed(p, ask.query, ask.at, mustToken(t, p, ask.scopes)); err != nil ||
 			status != ask.want {
@@ -199,8 +199,8 @@ func addNamed(p *Peer, query, at, token string) (int, error) {
 
 // Clients publish under keys of their own only. An administrator may use every key.
 func testOwnersOfNames(t *testing.T, c *Cluster) {
-	ann, bob, root := mustToken(t, c.Peers[0], `"add", "pin"`),
-		mustToken(t, c.Peers[0], `"add", "pin"`), mustToken(t, c.Peers[0], `"admin"`)
+	_, ann := c.Peers[0].makeLimited(t, `"files": true`)
+	bob, root := mustToken(t, c.Peers[0], `"add", "pin"`), mustToken(t, c.Peers[0], `"admin"`)
 	content, other := "/ipfs/"+InlineCID("content"), "/ipfs/"+InlineCID("other")
 	for i, ask := range []struct {
 		token, command string

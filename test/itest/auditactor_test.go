@@ -30,8 +30,9 @@ type actor struct {
 func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
 	t.Helper()
 	var token api.Grant
-	through.postFor(t, "/access/tokens",
-		fmt.Sprintf(`{"name": "audited", "for": %q, "scopes": [%s]}`, account, scopes), &token)
+	through.postFor(t, "/access/tokens", fmt.Sprintf(
+		`{"name": "audited", "for": %q, "scopes": [%s], "files": %t}`, account, scopes,
+		scopes == `"add", "pin"` || scopes == `"admin"`), &token)
 	own := *through
 	own.http = newClient()
 	own.http.Transport = bearerTransport{own.http.Transport, token.Token}

@@ -54,7 +54,7 @@ func TestFailedWritesLeaveATrace(t *testing.T) {
 	c := startWithAdmin(t, "log: {format: json}\n")
 	r := writeRig{Cluster: c, leader: c.Leader(), follower: c.Follower()}
 	r.leader.postFor(t, "/access/s3keys", `{"scopes": ["admin"], "kind": "on-ipfs"}`, &r.key)
-	_, r.limited = r.leader.makeLimited(t, `"max_bytes": 10`)
+	_, r.limited = r.leader.makeLimited(t, `"max_bytes": 10, "files": true`)
 	c.must(r.s3().CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("traces")}))
 	c.must(r.leader.RPC("files/mkdir", "/there"))
 

@@ -32,7 +32,8 @@ func TestKeyExport(t *testing.T) {
 	token := func(args ...string) string {
 		return strings.TrimSpace(u.must(append([]string{"token", "create", "-q"}, args...)...))
 	}
-	owner, editor := token("--scope=add,pin", "--for=anna", "a"), token("--scope=add,pin", "ben")
+	owner := token("--scope=add,pin", "--for=anna", "--files", "a")
+	editor := token("--scope=add,pin", "ben")
 	other, reader := token("--scope=add,pin", "carl"), token("--scope=read", "--for=anna", "r")
 	publisher := token("--scope=publish:shop", "--for=anna", "deploy")
 	u.env = append(u.env, "UNDERLAY_TOKEN="+owner)

@@ -124,7 +124,7 @@ func (p *Peer) countPins(t *testing.T) int {
 func testQuotaOnEveryWayToPin(t *testing.T, c *Cluster) {
 	ways := waysToPin()
 	_, few := c.Peers[0].makeLimited(t, fmt.Sprintf(`"max_pins": %d`, len(ways)))
-	_, small := c.Peers[0].makeLimited(t, `"max_bytes": 1500`)
+	_, small := c.Peers[0].makeLimited(t, `"max_bytes": 1500, "files": true`)
 	c.As(few)
 	n := 0
 	content := func(size int) []byte {
@@ -197,7 +197,7 @@ func (c *Cluster) filesOfLimited(t *testing.T) {
 	if err := c.Peers[0].WriteFile("/large", make([]byte, 3000)); err != nil {
 		t.Fatal(err)
 	}
-	_, small := c.Peers[0].makeLimited(t, `"max_bytes": 1500`)
+	_, small := c.Peers[0].makeLimited(t, `"max_bytes": 1500, "files": true`)
 	c.As(small)
 	if _, err := c.Peers[1].RPC("files/mv", "/large", "/l"); err != nil {
 		t.Errorf("files/mv with max_bytes: %v", err)

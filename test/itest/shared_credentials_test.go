@@ -7,6 +7,8 @@ func TestCredentialsOnASharedCluster(t *testing.T) {
 	runShared(t, startWithAdmin(t, ""), []sharedTest{
 		{"QuotaOfWhatIsFetched", testQuotaOfWhatIsFetched}, // first
 		{"QuotaOnEveryWayToPin", testQuotaOnEveryWayToPin},
+		{"SharedFilesNeedTheFlag", testSharedFilesNeedTheFlag}, // before anybody publishes self
+		{"NewUserWithAnOldName", testNewUserWithAnOldName},
 		{"OwnersOfNames", testOwnersOfNames},
 		{"AddsLeaveOtherPinsAlone", testAddsLeaveOtherPinsAlone},
 		{"PinsOfSeveralOwners", testPinsOfSeveralOwners},

@@ -84,6 +84,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"PublishPins", testPublishPins},
 		{"LoopsShowSignsOfLife", testLoopsShowSignsOfLife},
 		{"LongListOfManyFiles", testLongListOfManyFiles},
+		{"OnlyMeNeedsASignIn", testOnlyMeNeedsASignIn},
 	})
 }
 

@@ -79,7 +79,7 @@ func stateTable() []stateProbe {
 		{"psa", "token", "GET /pins", leader},
 		{"console", "", "POST /ui/retry", change},
 		{"console", "token", "GET /ui/", by{503, 200, 200, 200, 200, 200, 200}},
-		{"console", "token", "GET /ui/pins", by{503, 503, 503, 200, 503, 200, 200}},
+		{"console", "token", "GET /ui/pins", by{503, 503, 503, 200, 503, 503, 200}},
 		{"console", "token", "GET /ui/admin", leader},
 		{"s3", "", "GET /healthz", alive},
 		{"s3", "", "GET /readyz", leader},

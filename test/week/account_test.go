@@ -27,7 +27,8 @@ func (w *worker) openAccount(name string) *account {
 	var token client.Grant
 	a.admin.insist("create-token "+name, func(p peer) (err error) {
 		token, err = p.api.Grant(p.ctx, client.Tokens, client.GrantRequest{Name: name, For: name,
-			Scopes: []string{"add", "pin"}, MaxPins: api.Limit(plenty), MaxBytes: api.Limit(plenty)})
+			Scopes: []string{"add", "pin"}, Files: new(true), MaxPins: api.Limit(plenty),
+			MaxBytes: api.Limit(plenty)})
 		return err
 	})
 	var key api.S3Key

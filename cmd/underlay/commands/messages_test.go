@@ -3,15 +3,12 @@ package commands
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/feature/moves/pinlist"
-	"github.com/underlay/underlay/test/testkit"
 )
 
 // Messages show the name of an account, or its ID if the caller may not list accounts.
@@ -100,15 +97,11 @@ func TestWarningsOfNewCredentials(t *testing.T) {
 		"/access/directory": `[{"id":"user kim","name":"kim"}]`,
 		"/access/s3keys": `{"account":"user kim","scopes":["add","pin"],"endpoint":"http://s3",
 			"default_kind":"private"}`,
-		"/access/users": `{"name":"kim","account":"user kim"}`,
 	}
-	password := filepath.Join(t.TempDir(), "password")
-	testkit.Must(t, os.WriteFile(password, []byte("correct horse"), 0o600))
 	for args, want := range map[string]string{
-		"s3 key create --bucket later":                         "later does not exist",
-		"s3 key create --bucket photos --for kim":              "only if a policy",
-		"s3 key create --bucket later --for kim":               "",
-		"user add kim --scope=pin --password-file=" + password: "of an earlier user",
+		"s3 key create --bucket later":            "later does not exist",
+		"s3 key create --bucket photos --for kim": "only if a policy",
+		"s3 key create --bucket later --for kim":  "",
 	} {
 		_, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprint(w, answers[r.URL.Path])

@@ -22,7 +22,8 @@ type CredentialFlags struct {
 	Scopes            []string
 	expireIn          time.Duration
 	maxPins, maxBytes string
-	forever           bool // the flag --no-expiry, which only updates have
+	forever           bool  // the flag --no-expiry, which only updates have
+	files             *bool // the flag --files, which only tokens have; nil: not given
 }
 
 func scopes() []string { return []string{"read", "pin", "add", "admin"} }
@@ -51,6 +52,16 @@ func AddCredentialFlags(cmd *cobra.Command, change bool) *CredentialFlags {
 	return f
 }
 
+// addFilesFlag adds the flag --files to cmd, which creates or changes a token.
+func (f *CredentialFlags) addFilesFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolFunc("files", "allow changing the ipfs files, and publishing under the key "+
+		"self, which all accounts share; --files=false forbids it", func(text string) error {
+		allowed, err := strconv.ParseBool(text)
+		f.files = &allowed
+		return err
+	})
+}
+
 // Request returns the request for a new credential.
 func (f *CredentialFlags) Request(name string) (r client.GrantRequest, err error) {
 	if len(f.Scopes) == 0 {
@@ -74,6 +85,7 @@ func (f *CredentialFlags) fields() (r client.GrantRequest, err error) {
 	}
 	r.Scopes = f.Scopes
 	r.For = f.account
+	r.Files = f.files
 	if f.expireIn != 0 {
 		r.ExpireIn = new(f.expireIn.String())
 	}
@@ -109,7 +121,7 @@ func (f *CredentialFlags) Change(others bool) (r client.GrantRequest, err error)
 		return r, cli.Usagef("--expire-in and --no-expiry exclude each other")
 	}
 	if len(f.Scopes) == 0 && f.expireIn == 0 && !f.forever && f.maxPins == "" && f.maxBytes == "" &&
-		f.account == "" && !others {
+		f.account == "" && f.files == nil && !others {
 		return r, cli.Usagef("nothing to change; use --scope, --for, --expire-in, --no-expiry, " +
 			"--max-pins or --max-bytes")
 	}

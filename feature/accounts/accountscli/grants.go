@@ -97,6 +97,9 @@ func (creds Credentials) updateCommand() *cobra.Command {
 		ValidArgsFunction: creds.Completion(creds.Completions),
 	}
 	flags := AddCredentialFlags(cmd, true)
+	if creds.Kind == client.Tokens {
+		flags.addFilesFlag(cmd)
+	}
 	return creds.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		change, err := flags.Change(false)
 		if err != nil {
@@ -137,8 +140,16 @@ func tokenCommand(g *cli.Globals) *cobra.Command {
 		Long: "Create, list, change and revoke access tokens. As soon as a token or user exists, every " +
 			"request needs a credential. The first one must therefore have the scope admin, unless " +
 			"the settings have an admin token. The scopes are read, pin, add and admin.",
-	}, tokenCreateCommand(g), creds.ListCommand(), creds.updateCommand(), creds.RemoveCommand(),
-		tokenSelfCommand(g))
+	}, tokenCreateCommand(g), creds.ListCommand(Column{"FILES", filesCell}), creds.updateCommand(),
+		creds.RemoveCommand(), tokenSelfCommand(g))
+}
+
+// filesCell says whether a token may change the shared files.
+func filesCell(token client.Grant) string {
+	if token.ChangesFiles() {
+		return "yes"
+	}
+	return "no"
 }
 
 func tokenCreateCommand(g *cli.Globals) *cobra.Command {
@@ -147,7 +158,8 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 		Short: "Create a token and print it",
 		Long: "Create a token and print it. It cannot be shown again, because the cluster keeps only " +
 			"its hash. NAME is a label for people. A token with the name of a revoked one replaces " +
-			"it and owns the same pins and names. Any other token gets a new account, unless --for " +
+			"it and owns the same pins and names; if that account has private objects, name it with " +
+			"--for. Any other token gets a new account, unless --for " +
 			"chooses one. Content that was added without a credential belongs to the account cluster. " +
 			"--quiet prints only the token.",
 		Example: "  underlay token create --scope=admin --for cluster owner\n" +
@@ -156,6 +168,7 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 			"  underlay token create --scope=add --max-pins=1000 --max-bytes=50GB uploads",
 	}
 	flags := AddCredentialFlags(cmd, false)
+	flags.addFilesFlag(cmd)
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		wanted, err := flags.Request(args[0])
 		if err != nil {

@@ -51,15 +51,9 @@ func userAddCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		accountName := s.AccountNames(ctx)
 		made, err := s.API.Grant(ctx, client.Users, wanted)
 		if err != nil {
 			return err
-		}
-		if wanted.For == "" && accountName(made.Account) == made.Name {
-			s.Warn("%s gets the account of an earlier user with this name, and all that it owns. "+
-				"For a new person, remove the user, rename the account, and add the user again",
-				made.Name)
 		}
 		return s.Result(made, made.Name, "added "+made.Name)
 	})

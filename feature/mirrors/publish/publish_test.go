@@ -10,6 +10,8 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
@@ -118,8 +120,7 @@ func TestRefusals(t *testing.T) {
 
 func TestChangeOfHandsHaltsAList(t *testing.T) {
 	r := newRig(t)
-	const user = `{"name":"dora","password":"correct horse","scopes":["pin"]}`
-	r.access("POST", "users", user)
+	r.access("POST", "users", `{"name":"dora","password":"correct horse","scopes":["pin"]}`)
 	owners := map[string]rig{"ann": r.account("ann"), "bob": r.account("bob"),
 		"carl": r.account("carl"), "dora": r.as("dora")}
 	for name, owner := range owners {
@@ -129,8 +130,9 @@ func TestChangeOfHandsHaltsAList(t *testing.T) {
 	r.must(r.peer.HandOver(r.ctx, authz.OwnerOf(owners["ann"].ctx).Name,
 		authz.OwnerOf(owners["bob"].ctx)))
 	r.change("carl", api.NameRequest{Account: "bob"})
-	r.access("DELETE", "users/dora", "")
-	r.access("POST", "users", user)
+	// A member of the previous release stores this if a new user takes the name of a removed one.
+	testkit.Must(t, records.Commit(r.ctx, r.state, pinset.SetValueOp("access/account/user dora",
+		[]byte(`{"version":1,"name":"dora","tenure":"5f0c"}`))))
 	for _, owner := range owners {
 		owner.pin("later")
 	}

@@ -140,3 +140,22 @@ func (s *Store) HandOver(ctx context.Context, from string, to authz.Owner) (int,
 	}
 	return len(all), err
 }
+
+// HasPrivateObjects reports whether an account has a bucket that is not empty, and is or was
+// private. It fails if the record of any bucket is unreadable.
+func (s *Store) HasPrivateObjects(ctx context.Context, account string) (bool, error) {
+	all, err := s.List(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, b := range all {
+		if b.Account != account || !b.HadPrivate && !b.IsPrivate() {
+			continue
+		}
+		some, err := s.o.State.ValuesBetween(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix), 1)
+		if err != nil || len(some) > 0 {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}

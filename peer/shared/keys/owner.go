@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // ownerPrefix is the prefix of the owners of names. Names of release 0.1 have none.
@@ -56,10 +57,13 @@ func (k *Keys) Owner(ctx context.Context, name ipns.Name) (records.Record[string
 
 // MayPublish checks that the owner of ctx may publish a name. published reports whether it has a
 // record already. The caller commits claim with the first record of the name, which makes the owner
-// of ctx its owner. The error is a *NotOwnerError.
+// of ctx its owner. The error is a *NotOwnerError, or comes from CheckSelf.
 func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 	published bool) (claim []pinset.Op, err error) {
 	if err := authz.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
+	if err := k.CheckSelf(ctx, Key{Name: name}); err != nil {
 		return nil, err
 	}
 	owner, err := k.Owner(ctx, name)
@@ -70,6 +74,24 @@ func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 		return []pinset.Op{k.setOwnerOp(ctx, name).IfRevision(0)}, nil
 	}
 	return nil, k.check(ctx, owner.Value)
+}
+
+// CheckSelf returns an error with status 403 if key is the cluster's self, and the owner of ctx may
+// not change its name; see authz.Owner.NoFiles. It reads this peer's applied state.
+func (k *Keys) CheckSelf(ctx context.Context, key Key) error {
+	if !authz.OwnerOf(ctx).NoFiles {
+		return nil
+	}
+	self, err := k.ByName(consensus.WithStale(ctx), selfName)
+	if err != nil {
+		return err
+	}
+	if key.KeyName == selfName || self.Private != nil && self.Name == key.Name {
+		return httperr.With(http.StatusForbidden, fmt.Errorf("this token may not publish under the "+
+			"key self, which all accounts share; %s. Or make a key of your own with key gen",
+			authz.FilesAdvice))
+	}
+	return nil
 }
 
 // check returns an error if the owner of ctx may not change a name that belongs to owner.
