@@ -26,6 +26,8 @@ type upgradeStory struct {
 	rounds int
 	things []ownedThing
 	kept   []func(through *Peer) // each checks something that was written
+	// inherited are such checks of what the previous release has stored. They run after every step.
+	inherited []func(through *Peer)
 }
 
 // A cluster of the previous release is upgraded under load, used, rolled back, and upgraded again.
@@ -34,15 +36,19 @@ type upgradeStory struct {
 func TestUpgradeRollbackAndFinish(t *testing.T) {
 	t.Parallel()
 	s := startUpgradeStory(t)
+	s.storeWithOldDefaults()
 	firstWeek := s.upgradeAndRollBack()
 	backup := s.upgradeAgain()
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
 	s.must(nil, s.stores[0].restore(backup, "/missing"))
+	s.checkInherited()
 	s.finish(backup)
 	s.expectOldRefused()
 	s.checkKept()
+	s.checkInherited()
+	s.expectNewTokenRestricted(s.stores[0], s.stores[1])
 }
 
 // upgradeAndRollBack upgrades one peer after the other, and then rolls each back. No write may
@@ -54,6 +60,7 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	followers := s.Others(leader)
 	s.switchTo(followers[0], "")
 	l.awaitAcks(4, 1)
+	s.checkInherited()
 	s.checkMemberCalls(s.add(leader, []byte("asked for"), ""))
 	// The overwrites start only now, because checkMemberCalls collects their unpinned uploads.
 	awaitOverwrites, endOverwrites := s.startOverwrites()
@@ -62,6 +69,7 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 			s.switchTo(p, program)
 			l.awaitAcks(4, 1)
 			awaitOverwrites()
+			s.checkInherited()
 		}
 	}
 	s.addEdge()
@@ -139,6 +147,7 @@ func (c *Cluster) switchAll(program string, peers ...*Peer) {
 // useMixed uses a cluster with both releases.
 func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.useAll()
+	s.expectNewTokenRestricted(upgraded, old)
 	s.useOneNode(upgraded)
 	s.backUp(upgraded)
 	s.changeCopies(old)
