@@ -27,7 +27,7 @@ func TestDefault(t *testing.T) {
 		ShutdownTimeout: 10 * time.Second,
 		Gateway: Gateway{
 			Listen:         "127.0.0.1:8080",
-			TrustedHeaders: []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"},
+			TrustedHeaders: []string{"X-Forwarded-For", "X-Forwarded-Proto"},
 			UnlimitedClients: []string{"127.0.0.0/8", "::1", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16",
 				"fc00::/7"},
 			Limits: gatewayconf.Limits{

@@ -18,8 +18,7 @@ func (c *Config) processRows() []Setting {
 		fixed(&c.DataDir, "data_dir", "$HOME/.underlay", checkDataDir,
 			"Directory for everything that the peer stores."),
 		fixed(&c.PublicNetwork, "public_network", "true", nil,
-			"Join the public IPFS network. The default is false for a peer that has been private, has "+
-				"a swarm key, or joins private peers."),
+			"Join the public IPFS network. Once false, it defaults to false."),
 		fixed(&c.ShutdownTimeout, "shutdown_timeout", "10s", checkPositive,
 			"Timeout of a clean stop, such as 10s or 1m."),
 		live(&c.DrainDelay, "drain_delay", "0s", checkNotNegative,
@@ -58,10 +57,9 @@ func (g *Gateway) limitRows() []Setting {
 			"Addresses and prefixes of load balancers whose headers name the client, such as 10.0.0.0/16; "+
 				"cloudflare: Cloudflare's published ranges; empty: none."),
 		live(&g.TrustedHeaders, "gateway.trusted_headers",
-			"X-Forwarded-For,X-Forwarded-Host,X-Forwarded-Proto", each(headerProblem),
-			"Headers to trust from these balancers: any of the default ones, and Forwarded. List only "+
-				"those that they set, because clients can forge the others. See "+
-				"docs/reference/limits.md."),
+			"X-Forwarded-For,X-Forwarded-Proto", each(headerProblem),
+			"Headers that these balancers set: any of the default ones, X-Forwarded-Host and Forwarded. "+
+				"Clients can forge a header that a balancer only passes on. See docs/reference/limits.md."),
 		live(&g.UnlimitedClients, "gateway.unlimited_clients",
 			"127.0.0.0/8,::1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7", each(prefixProblem),
 			"Addresses and prefixes without the limits client_rate, client_requests and "+
