@@ -4,15 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/peer/shared/files/damage"
 )
 
 // storeObject puts an exported object into its bucket. The move's progress counts it as a pin.
@@ -62,7 +63,7 @@ func (r *run) objectContent(ctx context.Context, c cid.Cid) (io.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return uio.NewDagReader(ctx, root, r.o.Node.DAG)
+	return damage.Read(ctx, r.o.Node.DAG, root, 0, math.MaxInt64)
 }
 
 // publish recreates a published name from an export, unless the cluster already has the name with

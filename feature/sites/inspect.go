@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/shared/files/damage"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -133,12 +134,13 @@ func (s *Sites) readFile(ctx context.Context, folder unixfs.Directory, name stri
 	if err != nil {
 		return nil, err
 	}
-	reader, err := unixfs.NewDagReader(ctx, node, s.o.DAG)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reader, err := damage.Read(ctx, s.o.DAG, node, 0, limit)
 	if err != nil {
 		return nil, err
 	}
-	defer reader.Close()
-	return io.ReadAll(io.LimitReader(reader, limit))
+	return io.ReadAll(reader)
 }
 
 // publicWarnings converts stored warnings to the type of the API.

@@ -31,14 +31,18 @@ var patchCommands = sync.OnceFunc(func() {
 	patch(block, "put", withBoundedInputs(block.Subcommands["put"].Run))
 	patch(dag, "put", withBoundedInputs(dag.Subcommands["put"].Run))
 	patch(dag, "import", withSmallBatches(dag.Subcommands["import"].Run))
+	patch(corecommands.Root, "cat", failIfDamaged(corecommands.CatCmd.Run))
+	patch(corecommands.Root, "get", failIfDamaged(corecommands.GetCmd.Run))
+	files := corecommands.FilesCmd
+	patch(files, "read", readFile(files.Subcommands["read"].Run))
 	patch(corecommands.KeyCmd, "import", importKey)
 	swarm, p2p := corecommands.SwarmCmd, corecommands.P2PCmd
 	peering := swarm.Subcommands["peering"]
 	patch(swarm, "disconnect", guardConnections(swarm.Subcommands["disconnect"].Run))
 	patch(peering, "rm", guardPeering(peering.Subcommands["rm"].Run))
 	patch(p2p, "listen", guardProtocols(p2p.Subcommands["listen"].Run))
-	patch(corecommands.FilesCmd, "chroot", refuseChroot)
-	corecommands.FilesCmd.Subcommands["chroot"].NoRemote = false
+	patch(files, "chroot", refuseChroot)
+	files.Subcommands["chroot"].NoRemote = false
 	useRequestEnvironment(corecommands.Root, make(map[*cmds.Command]bool))
 })
 

@@ -243,7 +243,7 @@ func (m *manual) lostMajority(p *docs.Page) {
 func (m *manual) otherRepairs(p *docs.Page) {
 	p.Skip("these hosts have lost no content", "restore --pin CID")
 	p.Skip("it is only the name of a tool", "ipfs files", "files write", "rsync")
-	p.Skip("it is in another package", "files stat", "files read", "ipfs block get")
+	p.Skip("it is in another package", "files read", "ipfs block get")
 	fill := strings.NewReplacer("SMALLER", "10.0.0.1", "LARGER", "10.0.0.2")
 	for _, item := range p.Rest() {
 		m.hosts[0].follows("export UNDERLAY_TOKEN=$(" + readToken + ")\n" + fill.Replace(item))

@@ -61,6 +61,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"AddNamesItsPins", testAddNamesItsPins},
 		{"ChosenNameWins", testChosenNameWins},
 		{"LateFailures", testLateFailures},
+		{"ReadsOfADamagedFile", testReadsOfADamagedFile},
 		{"TreeThroughStockClients", testTreeThroughStockClients},
 		{"CollectionsDuringUploads", testCollectionsDuringUploads},
 		{"RESTAddOfShards", testRESTAddOfShards},

@@ -1,0 +1,86 @@
+package rpc
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"path"
+
+	uio "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/boxo/mfs"
+	cmds "github.com/ipfs/go-ipfs-cmds"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/core/commands/cmdenv"
+
+	"github.com/underlay/underlay/peer/shared/files/damage"
+)
+
+// failIfDamaged makes cat or get end with an error if it has read a damaged file. The output still
+// goes to the client, who may salvage it.
+func failIfDamaged(run cmds.Function) cmds.Function {
+	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+		watch := new(damage.Watch)
+		err := run(req, res, onNodeCopy(env, func(node *core.IpfsNode) error {
+			node.DAG = watch.Sessions(node.DAG)
+			node.Blockstore = watch.Store(node.Blockstore) // for an offline command
+			return nil
+		}))
+		if watch.SawDamage() {
+			return damage.ErrIncomplete
+		}
+		return err
+	}
+}
+
+// readFile implements files/read, and ends with an error if the file is damaged. Kubo's command
+// cannot be watched, and replaces a root by its only raw leaf. It still refuses all other paths.
+func readFile(refuse cmds.Function) cmds.Function {
+	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+		node, err := cmdenv.GetNode(env)
+		if err != nil {
+			return err
+		}
+		file, root := fileAt(node, req.Arguments[0])
+		if file == nil {
+			return refuse(req, res, env)
+		}
+		size, err := file.Size()
+		offset, _ := req.Options["offset"].(int64)
+		count, limited := req.Options["count"].(int64)
+		switch { // with kubo's texts
+		case err != nil:
+			return err
+		case offset < 0:
+			return errors.New("cannot specify negative offset")
+		case offset > size:
+			return fmt.Errorf("offset was past end of file (%d > %d)", offset, size)
+		case count < 0:
+			return errors.New("cannot specify negative 'count'")
+		case !limited:
+			count = math.MaxInt64
+		}
+		content, err := damage.Read(req.Context, node.DAG, root, offset, count)
+		if errors.Is(err, uio.ErrCantReadSymlinks) {
+			return refuse(req, res, env)
+		} else if err != nil {
+			return err
+		}
+		return res.Emit(content)
+	}
+}
+
+// fileAt returns the file at a path of a node's tree, and its root. Both are nil if the lookup
+// fails, which kubo's command then reports.
+func fileAt(node *core.IpfsNode, at string) (*mfs.File, ipld.Node) {
+	if !path.IsAbs(at) {
+		return nil, nil
+	}
+	entry, _ := mfs.Lookup(node.FilesRoot, path.Clean(at))
+	if file, ok := entry.(*mfs.File); ok {
+		if root, err := file.GetNode(); err == nil {
+			return file, root
+		}
+	}
+	return nil, nil
+}
