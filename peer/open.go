@@ -146,6 +146,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
 		OnPutError: p.opts.NoteFailure, Disks: &p.disks, Traffic: p.opts.Traffic, Cold: p.opts.Cold,
+		Denies: p.opts.Denies, State: p.opts.State,
 	})
 	if err != nil {
 		return err

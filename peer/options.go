@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"go.opentelemetry.io/otel/trace"
 
@@ -88,6 +89,9 @@ type Options struct {
 	Dials reach.Rule
 	// Traffic paces and counts the blocks that the node sends to outsiders. It may be nil.
 	Traffic *traffic.Meter
+	// Denies names the blocks that the node refuses to outsiders. It may be nil, and is not called
+	// before FollowState has found that the peer knows the rules.
+	Denies func(cid.Cid) bool
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
 	// CheckIPFS returns the errors in a node configuration. A change through the API is refused if it

@@ -64,6 +64,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		KeepCluster:    d.keepCluster,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Traffic:        d.traffic,
+		Denies:         d.deniesBlock,
 		CheckCold:      d.coldKeyCheck(),
 		CheckIPFS:      d.checkKuboSettings,
 		OnIPFSChange:   d.warnOfKuboSettings,

@@ -10,7 +10,8 @@
 // replaces a good one. Once read, a list survives restarts, even if it is unreadable by then.
 //
 // Denied blocks are not deleted. They can be read through the private API, and the members exchange
-// them. A rule for a path denies this path, not the same content elsewhere: for that, deny its CID.
+// them. Bitswap asks [Policy.Block] for other nodes. A rule for a path denies this path, not the
+// same content elsewhere: for that, deny its CID.
 //
 // A list takes little more memory than its text. Double hashes are kept as 32 bytes each. Rules for
 // CIDs, names and paths stay as text with an index, and are parsed when a request may match them.

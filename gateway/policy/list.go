@@ -93,6 +93,21 @@ func (l *list) block(c *canonicalPath) (v Result, ok bool) {
 	if r, ok := l.indexed.find(string(c.cid.Hash()), ""); ok {
 		return l.ruleResult(r), true
 	}
+	if l.rules == nil && len(l.hashes) == 0 {
+		return v, false
+	}
+	v, ok = l.hashedBlock(c)
+	// The older form of a double hash covers the codec, but a store finds a block by its hash alone.
+	for _, codec := range [...]uint64{cid.DagProtobuf, cid.Raw, cid.DagCBOR, cid.DagJSON} {
+		if !ok && codec != c.cid.Type() {
+			v, ok = l.hashedBlock(&canonicalPath{cid: cid.NewCidV1(codec, c.cid.Hash())})
+		}
+	}
+	return v, ok
+}
+
+// hashedBlock returns the result of the list's double hashes for one CID of a block.
+func (l *list) hashedBlock(c *canonicalPath) (v Result, ok bool) {
 	if l.rules != nil {
 		if v, ok := l.nopfsResult(l.rules.IsCidBlocked(c.cid)); ok {
 			return v, true

@@ -143,6 +143,7 @@ func TestBlocks(t *testing.T) {
 		"/ipfs/" + c.String() + "/*":         true,
 		"//" + hexHash(c.Hash().B58String()): true,
 		"//" + hexHash(dag.String()+"/"):     true,
+		"//" + hexHash(c.String()+"/"):       true,
 		"/ipfs/" + c.String() + "/a":         false,
 		"//" + hexHash("something else"):     false,
 		"/ipns/" + c.String():                false,

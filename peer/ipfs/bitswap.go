@@ -20,7 +20,7 @@ import (
 // bitswapChoice says which server replies to the wants of other nodes, if any.
 type bitswapChoice struct {
 	own, kubo bool
-	limit     bitswapserver.Limit // of the own one
+	limit     bitswapserver.Limit // kubo's server follows only its denials
 }
 
 // chooseBitswapServer prefers package bitswapserver. Two settings apply only to kubo's server, so
@@ -38,7 +38,7 @@ func chooseBitswapServer(conf *kuboconfig.Config, limit bitswapserver.Limit) bit
 // ignores Options.Traffic.
 func UsesKuboBitswapServer(n *core.IpfsNode) bool { return n.Repo.(nodeRepo).bitswap.kubo }
 
-// bitswapServerParts is empty unless kubo's server is replaced.
+// bitswapServerParts has no Server unless kubo's server is replaced.
 type bitswapServerParts struct {
 	fx.Out
 
@@ -49,7 +49,8 @@ type bitswapServerParts struct {
 func newBitswapServer(ctx helpers.MetricsCtx, life fx.Lifecycle, conf *kuboconfig.Config,
 	h host.Host, store blockstore.GCBlockstore, own nodeRepo) bitswapServerParts {
 	if !own.bitswap.own {
-		return bitswapServerParts{}
+		return bitswapServerParts{
+			Options: []bitswap.Option{bitswap.WithPeerBlockRequestFilter(own.bitswap.limit.Allows)}}
 	}
 	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
 	readers := tuning.EngineBlockstoreWorkerCount.WithDefault(node.DefaultEngineBlockstoreWorkerCount)

@@ -45,6 +45,18 @@ func (d *Denylists) install(node *core.IpfsNode) {
 	node.IPLDPathResolver = denyingResolver{node.IPLDPathResolver, d}
 }
 
+// extend adds the lists to a function that names denied blocks, unless that is nil. The result may
+// be called once the node has started.
+func (d *Denylists) extend(denies func(cid.Cid) bool) func(cid.Cid) bool {
+	if denies == nil {
+		return nil
+	}
+	return func(c cid.Cid) bool {
+		return denies(c) || d.blocker != nil && len(d.blocker.Denylists) > 0 &&
+			d.blocker.IsCidBlocked(c).Status == nopfs.StatusBlocked
+	}
+}
+
 // CheckPath returns kubo's error if a path or its name is denied.
 func (d *Denylists) CheckPath(p path.Path) error {
 	if d == nil {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	kubo "github.com/ipfs/kubo"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
@@ -16,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer/ipfs/bitswapserver"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -34,6 +36,10 @@ type Options struct {
 	Cold *packs.ColdOptions
 	// Traffic paces and counts the Bitswap replies to other nodes than the members'. May be nil.
 	Traffic *traffic.Meter
+	// Denies names the blocks that only members get over Bitswap. Others get no block at all while
+	// State says that the peer may not know the rules. Both may be nil together.
+	Denies func(cid.Cid) bool
+	State  *peerstate.Tracker
 	// OnPutError receives the error from a failed block write or cold read, with the request's
 	// context, because kubo returns only its text. May be nil.
 	OnPutError func(context.Context, error) error
@@ -115,7 +121,8 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
 	}
-	limit := bitswapserver.Limit{Meter: o.Traffic, IsMember: gater.isMember, Cold: r.(nodeRepo).cold}
+	limit := bitswapserver.Limit{Meter: o.Traffic, IsMember: gater.isMember, Cold: r.(nodeRepo).cold,
+		Denies: r.(nodeRepo).denylists.extend(o.Denies), State: o.State}
 	server := chooseBitswapServer(conf, limit)
 	*r.(nodeRepo).bitswap = server
 	r.(nodeRepo).hideBitswapServer.Store(server.own)

@@ -64,7 +64,8 @@ func TestKuboAndCurlShareTheRate(t *testing.T) {
 	}
 }
 
-// Members replicate beyond both limits. A stock kubo is refused, and continues after a refill.
+// Members replicate beyond both limits, and despite a rule. A stock kubo is refused, and continues
+// after a refill. It never gets a denied block.
 func TestBitswapSpendsTheAllowance(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--peers", "2", "--config",
@@ -95,6 +96,14 @@ func TestBitswapSpendsTheAllowance(t *testing.T) {
 	}
 	p.limitTraffic(t, "monthly", "1GB")
 	testkit.Must(t, pin.Wait())
+
+	c.shell().must("deny", "add", testkit.BlockCID("denied"))
+	denied := c.add(p, []byte("denied"), "cid-version=1")
+	Eventually(t, time.Minute, func() error { return other.hasDAG(denied) })
+	if k.command("block", "stat", "--timeout=1s", denied).Run() == nil {
+		t.Error("kubo has got a denied block")
+	}
+	k.run("block", "stat", "--timeout=1m", c.add(p, []byte("allowed"), "cid-version=1"))
 }
 
 // The replicated settings for kubo's Bitswap server neither lift a limit nor stop a peer.

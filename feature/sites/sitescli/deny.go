@@ -24,7 +24,8 @@ func denyCommand(g *cli.Globals) *cobra.Command {
 		Long: "Deny content on the gateways of all peers. A RULE is a CID, the name of a pin, a " +
 			"path that begins with /ipfs/ or /ipns/, an address of a published name, or a hash in the " +
 			"form //HASH, as in denylists. A path includes everything below it. A CID is denied " +
-			"wherever it appears. The private APIs still serve denied content.",
+			"wherever it appears, and Bitswap refuses its block. The private APIs still serve " +
+			"denied content.",
 	}, denyAddCommand(g), denyRemoveCommand(g), denyListCommand(g))
 }
 

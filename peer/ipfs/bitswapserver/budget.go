@@ -4,8 +4,10 @@ import (
 	"context"
 	"sync"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/peer/ipfs/coldread"
@@ -21,11 +23,27 @@ const (
 	maxSpare = maxBlockBytes
 )
 
-// Limit says which replies are paced and counted. The zero value limits none.
+// Limit says which replies are paced, counted and refused. The zero value limits none.
 type Limit struct {
 	Meter    *traffic.Meter
 	IsMember func(peer.ID) bool // members are exempt
 	Cold     *coldread.Reads    // limits and hints the reads of cold blocks
+
+	// Denies reports whether a rule denies a block; nil: there are no rules. It is called only once
+	// State, which it needs, has said that the peer knows the rules.
+	Denies func(cid.Cid) bool
+	State  *peerstate.Tracker
+}
+
+// lacksRulesFor reports whether a client must wait, because any block may be denied to it.
+func (l Limit) lacksRulesFor(client peer.ID) bool {
+	return l.Denies != nil && l.State.Now().Refuses(peerstate.Rules) && !l.IsMember(client)
+}
+
+// Allows reports whether a client may get a block now, or learn that this peer has it.
+func (l Limit) Allows(client peer.ID, c cid.Cid) bool {
+	return l.Denies == nil || l.IsMember(client) ||
+		!l.State.Now().Refuses(peerstate.Rules) && !l.Denies(c)
 }
 
 func (l Limit) appliesTo(client peer.ID) bool { return l.Meter.Active() && !l.IsMember(client) }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/underlay/underlay/internal/traffic"
 )
 
@@ -17,12 +19,13 @@ type delivery struct {
 // nextDelivery removes the next message from a queue, or returns no replies. It may wait for the
 // rate, and holds no lock and no data meanwhile.
 func (o *outbox) nextDelivery(s *sender, q *queue) delivery {
-	if !o.budget.appliesTo(s.client) {
+	waits := o.budget.lacksRulesFor(s.client)
+	if !waits && !o.budget.appliesTo(s.client) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		return delivery{replies: q.takeBatch()}
 	}
-	if o.budget.Meter.Admits(traffic.WithoutKey) {
+	if !waits && o.budget.Meter.Admits(traffic.WithoutKey) {
 		var batch []reply
 		err := o.pay(s, q, func(paid int) int {
 			o.mu.Lock()
@@ -67,6 +70,7 @@ func (o *outbox) deliver(s *sender, q *queue, d delivery) {
 		size += r.size()
 	}
 	for retries := 1; ; retries-- {
+		o.refuseDenied(s.client, d.replies)
 		written, err := s.send(o.lifetime, d.replies)
 		if d.paid && written < size {
 			o.budget.refund(size - written)
@@ -76,6 +80,16 @@ func (o *outbox) deliver(s *sender, q *queue, d delivery) {
 		}
 		if d.paid && (!s.isConnected() || o.pay(s, q, func(int) int { return size }) != nil) {
 			return
+		}
+	}
+}
+
+// refuseDenied changes the replies about denied blocks to dontHave. It is the last step before a
+// message is encoded, so a rule also covers the wants that are older.
+func (o *outbox) refuseDenied(client peer.ID, replies []reply) {
+	for i, r := range replies {
+		if r.kind != dontHave && !o.budget.Allows(client, r.cid) {
+			replies[i] = reply{cid: r.cid, kind: dontHave}
 		}
 	}
 }

@@ -7,7 +7,8 @@
 // frameSizer), and about 0.7 MiB more for each connection. Cold blocks may take 64 MiB more.
 //
 // A Limit paces and counts the replies to all clients but members. Only the order of their turns
-// makes clients wait for each other then.
+// makes clients wait for each other then. These clients get no block that the Limit denies, unless
+// its message had begun before the rule.
 //
 // Not promised: a bound on incoming messages, which boxo reads. Bitswap's statistics count a block
 // when it is queued, even if the client cancels it later. They omit the blocks beyond a client's

@@ -180,8 +180,8 @@ func (q *queue) takeHints() (next []cid.Cid) {
 }
 
 // refuseBatch returns a message with dontHave for the replies that it has not yet refused. The
-// other kinds stay queued until the allowance has refilled, because kubo never repeats a want that
-// has had a reply.
+// other kinds stay queued until the allowance has refilled and the peer knows the rules, because
+// kubo never repeats a want that has had a reply.
 func (q *queue) refuseBatch() []reply {
 	if len(q.refused) == len(q.order) {
 		return nil
