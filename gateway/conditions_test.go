@@ -78,8 +78,10 @@ func TestConditionsAndRanges(t *testing.T) {
 			map[string]files.Node{"index.html": files.NewBytesFile([]byte("<html>0123"))}),
 		"listed": files.NewMapDirectory(map[string]files.Node{"a": files.NewBytesFile([]byte("x"))}),
 	}))
+	pins := &pinList{}
+	pins.set(tree.RootCid(), true) // a sandboxed page gets no 304
 	for name, memory := range map[string]int64{"cold": -1, "from memory": 0} {
-		g := start(t, Options{Node: node, CacheBytes: memory})
+		g := start(t, Options{Node: node, CacheBytes: memory, Pins: pins})
 		for _, at := range []string{"/file.txt", "/site/", "/file.txt?format=raw", "/listed/",
 			"/listed?format=car", "/listed?format=tar", "/listed?download=zip"} {
 			t.Run(name+at, func(t *testing.T) {

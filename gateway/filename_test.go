@@ -33,8 +33,9 @@ func TestFilenameRunsNothingOnAWebsite(t *testing.T) {
 		s.expect(t, site+"/?filename=a.html", "Content-Type: text/html")
 		s.expect(t, site+"/?filename=a.txt", "Content-Type: text/plain")
 	}
-	// These origins belong to no website.
-	s.expect(t, "127.0.0.1/ipfs/"+id+"/question.txt?filename=a.html", "Content-Type: text/html")
+	// These origins belong to no website, or are the page's own.
+	s.expect(t, "127.0.0.1/ipfs/"+id+"/question.txt?filename=a.html", "Content-Type: text/html",
+		"Policy: sandbox")
 	single := s.publish(t, files.NewBytesFile([]byte(text)), version{File: "question.txt"})
 	s.expect(t, single+".ipfs.localhost/?filename=a.svg", "Content-Type: image/svg+xml")
 	check("shop.test/")

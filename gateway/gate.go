@@ -59,7 +59,7 @@ func (g *gate) admit(r *http.Request, asked content.Root) (content.Admission, er
 	}
 	if root.inline {
 		if pinned, _ := g.roots.isPin(r.Context(), root); !pinned { // or unknown
-			return content.Admission{Mark: markSandboxed}, nil
+			return content.Admission{Mark: markScriptless}, nil
 		}
 	}
 	return content.Admission{}, nil
@@ -73,7 +73,7 @@ func (g *gate) admitUnderPins(r *http.Request, asked content.Root,
 	case pinned:
 		return content.Admission{}, nil
 	case root.inline && root.cid.Type() == cid.Raw: // other codecs could link to any CID
-		return content.Admission{Mark: markSandboxed}, nil
+		return content.Admission{Mark: markScriptless}, nil
 	case !g.visitors.identify(r).isStranger():
 		return content.Admission{Mark: markKeyed}, nil
 	case asked.Block && !root.inline: // other nodes fetch the blocks below the pins here
@@ -96,6 +96,19 @@ func (g *gate) isNewPin(ctx context.Context, root *knownRoot) (bool, error) {
 		return false, err
 	}
 	return g.roots.isPin(ctx, root)
+}
+
+// isCertainPin implements content.Options.IsPin. A root whose lookup fails counts as no pin.
+func (g *gate) isCertainPin(ctx context.Context, asked content.Root) bool {
+	root, err := g.roots.decode(asked.Text)
+	if err != nil {
+		return false
+	}
+	pinned, err := g.roots.isPin(ctx, root)
+	if !pinned && err == nil && !asked.Cached {
+		pinned, _ = g.isNewPin(ctx, root)
+	}
+	return pinned
 }
 
 // admitRecord is admit for an IPNS record. The cluster's own records are as open as its pins.
@@ -146,7 +159,7 @@ func (g *gate) requireKey(next http.Handler) http.Handler {
 // markKeyed marks content that only a key, an origin or an address has allowed.
 func markKeyed(h http.Header) {
 	markOwnOnly(h)
-	markSandboxed(h)
+	markScriptless(h)
 	// A page's address may have the key. After a redirect, a listed origin must still be named.
 	h.Set("Referrer-Policy", "strict-origin")
 }
@@ -169,9 +182,9 @@ func markOwnOnly(h http.Header) {
 	markUnshared(h, strings.Join(kept, ", "))
 }
 
-// markSandboxed keeps a browser from running a response's scripts, and from giving it the gateway's
-// origin. The response's own policies apply too.
-func markSandboxed(h http.Header) {
+// markScriptless keeps a browser from running a response's scripts, and from giving it the
+// gateway's origin. The response's own policies apply too.
+func markScriptless(h http.Header) {
 	policy := "sandbox"
 	if kind := h.Get("Content-Type"); strings.HasPrefix(kind, "video/") ||
 		strings.HasPrefix(kind, "audio/") {

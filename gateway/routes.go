@@ -58,6 +58,7 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 	names := newLocator(o, c.Backend, hosts, provider, public, others)
 	c.Prefetch = limit.Prefetch
 	entry := newGate(o, cfg.Gateway)
+	c.IsPin = entry.isCertainPin
 	if !entry.isOpen() {
 		c.Admit = entry.admit
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/coreapi"
 	"github.com/ipfs/kubo/core/coreiface/options"
@@ -48,7 +49,9 @@ func TestSpecifications(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := start(t, Options{Node: newSpecNode(t, f), Hosts: specHosts()})
+	pins := &pinList{}
+	pins.set(cid.MustParse(f.Site()), true)
+	g := start(t, Options{Node: newSpecNode(t, f), Hosts: specHosts(), Pins: pins})
 	address := g.Addr().String()
 	for _, turn := range []string{"cold", "from memory"} {
 		t.Run(turn, func(t *testing.T) { gatewayspec.Run(t, address, f.Rules()) })

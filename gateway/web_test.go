@@ -59,7 +59,7 @@ func TestRequestsOfTheWeb(t *testing.T) {
 	if got := ask(t, "GET", g.url+"/app", "Host", own, "If-None-Match", `"x"`); got.StatusCode != 200 {
 		t.Errorf("a rule and an old Etag: %s", got.Status)
 	}
-	got = ask(t, "GET", g.url+"/ipfs/"+absent, "If-None-Match", `"`+absent+`"`)
+	got = ask(t, "GET", g.url+"/ipfs/"+absent+"?filename=a.png", "If-None-Match", `"`+absent+`"`)
 	if got.StatusCode != 304 {
 		t.Errorf("content that only the client has: %s", got.Status)
 	}

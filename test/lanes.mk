@@ -44,7 +44,7 @@ COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
 OBJECTS := ./test/s3test
 WEEK := ./test/week
-CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|CIDProfiles|ComeBackPage|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
+CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|SandboxInABrowser|CIDProfiles|ComeBackPage|ClientExamples|PinataPage|PinningServiceCompliance|Suite|Tools|MinIO)$$
 # Cluster tests with attacks, or with one fault after another.
 FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders|DamagedDisk)$$
 FAULTS := $(FAULTS)|^Test(HolderGoesInTheMiddle|LostCopyDoesNotCount|MirrorRenewalKeepsTwoCopies|MachinesThatEnd)$$

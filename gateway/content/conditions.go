@@ -7,7 +7,8 @@ import (
 )
 
 // checkConditions evaluates the request's preconditions against the content's header. If done, it
-// has sent a 304 or returns the error for a 412. net/http applies the rules.
+// has sent a 304 or returns the error for a 412. net/http applies the rules. A sandboxed page
+// never gets 304.
 func (cr *contentRequest) checkConditions(content http.Header) (done bool, err error) {
 	if h := cr.r.Header; h["If-None-Match"] == nil && h["If-Modified-Since"] == nil &&
 		h["If-Match"] == nil && h["If-Unmodified-Since"] == nil {
@@ -20,6 +21,9 @@ func (cr *contentRequest) checkConditions(content http.Header) (done bool, err e
 		return true, refuse(result.status,
 			"the content has another version than If-Match or If-Unmodified-Since asks for")
 	case http.StatusNotModified:
+		if cr.sandboxed {
+			break
+		}
 		h := cr.setHeader(content)
 		h.Del("Content-Type")
 		h.Del("Content-Length")

@@ -31,8 +31,9 @@ func (cr *contentRequest) serveFile(p resolvedPath, h http.Header) error {
 		name = all[len(all)-1]
 		saved = requested
 	}
+	retyped := false
 	if requested != "" && (!cr.isOfWebsite(p) || isPassive(typeByName(requested))) {
-		name = requested
+		name, retyped = requested, typeByName(requested) != typeByName(name)
 	}
 	kind, certain, err := cr.typeOf(p, name)
 	if err != nil {
@@ -66,6 +67,7 @@ func (cr *contentRequest) serveFile(p resolvedPath, h http.Header) error {
 	for _, variant := range a.Variants {
 		cr.tags.CopyTo(variant.Header)
 	}
+	cr.offerSandbox(a, p, retyped)
 	if certain && !cr.uncached && !cr.query.Has("go-get") { // go-get serves an index without a redirect
 		defer cr.o.Cache.PutResponse(cr.key(), a, cr.generation)
 	}
@@ -78,12 +80,12 @@ func (cr *contentRequest) sendFile(a *hot.Response, local bool) error {
 	if a.Index {
 		cr.sent.body = indexBody
 	}
-	return cr.send(a, local)
+	return cr.send(cr.chooseForm(a, local), local)
 }
 
 // isOfWebsite reports whether a file is served as a part of a website. Anybody can link to it with
-// ?filename, and must not get scripts into the website that way. Other origins are shared by all
-// content, or consist of the one file.
+// ?filename, and must not get scripts into the website that way. Elsewhere such a link gets
+// a sandbox, or the origin consists of the one file.
 func (cr *contentRequest) isOfWebsite(p resolvedPath) bool {
 	return cr.isPublished() || cr.origin.OwnHost != "" && (cr.path.Mutable() || len(p.subpath) > 0)
 }

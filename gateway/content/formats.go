@@ -104,6 +104,12 @@ func (w *boxoWriter) WriteHeader(status int) {
 	w.begun = true
 	if status == http.StatusOK {
 		w.complete()
+		// Boxo serves the files that package hot cannot read, such as one with a wrong size.
+		if cr.origin.OwnHost == "" && runsScripts(h.Get("Content-Type")) {
+			cr.enterSandbox()
+			h.Set("Cache-Control", cr.cacheControl)
+			cr.markSandboxed(h)
+		}
 		var done bool
 		done, w.err = cr.checkConditions(h)
 		if done {

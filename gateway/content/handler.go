@@ -58,6 +58,8 @@ type Options struct {
 
 	// Admit decides whether a request gets a root, or returns its refusal; nil: all requests do.
 	Admit func(*http.Request, Root) (Admission, error)
+	// IsPin reports whether a root is certainly a pin.
+	IsPin func(context.Context, Root) bool
 
 	Names     Names
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
@@ -221,7 +223,8 @@ func (cr *contentRequest) serve() error {
 		if a, ok := cr.o.Cache.Response(cr.key()); ok {
 			return cr.sendFile(a, false)
 		}
-	} else if tag := cr.r.Header.Get("If-None-Match"); tag != "" && !cr.hasSlash() && !cr.wantsZIP() {
+	} else if tag := cr.r.Header.Get("If-None-Match"); tag != "" && !cr.hasSlash() &&
+		!cr.wantsZIP() && !cr.mayBeSandboxed() {
 		// A file that the client has cached need not be fetched.
 		began := time.Now()
 		p, err := cr.walk(cr.subpath)

@@ -54,6 +54,7 @@ type resolution struct {
 	aliases      []string // the requested address first
 	file         string
 	cacheControl string
+	ttl          time.Duration // in cacheControl, unless the name is published
 	// version has everything above that a cached response depends on. The aliases are a part of it,
 	// because a cached response has passed the denials of each. So are the tags of the names on the
 	// way.
@@ -80,7 +81,7 @@ func (cr *contentRequest) newResolution(address string, ttl time.Duration) (*res
 			untilChanged = fmt.Sprintf("public, max-age=0, s-maxage=%d, must-revalidate", most/time.Second)
 		}
 	}
-	r := &resolution{root: cr.root, aliases: []string{address},
+	r := &resolution{root: cr.root, aliases: []string{address}, ttl: ttl,
 		cacheControl: fmt.Sprintf("public, max-age=%d", int(ttl.Seconds()))}
 	name, published, err := cr.o.Names.At(cr.ctx, address)
 	if err != nil {
@@ -98,7 +99,7 @@ func (cr *contentRequest) newResolution(address string, ttl time.Duration) (*res
 // useResolution applies a name's resolution to the request.
 func (cr *contentRequest) useResolution(r *resolution) {
 	cr.root, cr.name, cr.aliases, cr.version = r.root, r.name, r.aliases, r.version
-	cr.file, cr.cacheControl = r.file, r.cacheControl
+	cr.file, cr.cacheControl, cr.nameTTL = r.file, r.cacheControl, r.ttl
 }
 
 // markPreview keeps a preview out of search engines.

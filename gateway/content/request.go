@@ -48,6 +48,7 @@ type contentRequest struct {
 	reserved   int64  // share of Handler.memory
 	sent       outcome
 	timedOut   bool // a later block of the file has not arrived in time
+	sandboxed  bool // the response is the sandboxed form of a page
 	// hook is w if the Admission changes the header, and otherwise nil.
 	hook *headerhook.Writer
 	// tags name everything that the response depends on. It is nil in ServeCached, whose responses
@@ -63,11 +64,12 @@ type contentRequest struct {
 	target       path.ImmutablePath // path with its name resolved
 	root         []string           // target without subpath
 	cacheControl string
-	version      string      // see resolution
-	aliases      []string    // all addresses of the name
-	name         Name        // zero unless the name is published
-	file         string      // of a published single file
-	headers      http.Header // from its _headers file
+	nameTTL      time.Duration // see resolution
+	version      string        // see resolution
+	aliases      []string      // all addresses of the name
+	name         Name          // zero unless the name is published
+	file         string        // of a published single file
+	headers      http.Header   // from its _headers file
 }
 
 func isGetOrHead(r *http.Request) bool {

@@ -50,14 +50,10 @@ func typeByName(name string) string {
 	return types()[strings.ToLower(gopath.Ext(name))]
 }
 
-// isPassive reports whether browsers run nothing from a file of this type. They run XML as a page,
-// and an unknown type may be detected as one.
+// isPassive reports whether browsers run nothing from a file of this type.
 func isPassive(kind string) bool {
-	switch kind {
-	case "", "text/html", "text/xml", "text/css", "text/javascript", "application/wasm":
-		return false
-	}
-	return !strings.HasSuffix(kind, "+xml")
+	return !runsScripts(kind) && kind != "text/css" && kind != "text/javascript" &&
+		kind != "application/wasm"
 }
 
 // isText reports whether a type needs a charset. A page declares its own.

@@ -26,6 +26,9 @@ type Response struct {
 	Index  bool // the file is served for its directory
 	// Variants are the compressed forms that clients can choose.
 	Variants []Variant
+	// Sandboxed is the form of a page that has an origin of its own; nil: it needs none.
+	Sandboxed     *Response
+	MayKeepOrigin bool // the page needs no sandbox while its path begins with our pin or name
 }
 
 // Variant is the response for a compressed copy of a file.
@@ -39,7 +42,11 @@ func weighResponse(k Key, a *Response) uint32 {
 	for name, values := range a.Header {
 		n += len(name) + len(strings.Join(values, "")) + nodeOverhead/4
 	}
-	return uint32(n * (1 + len(a.Variants))) // their headers are about the same
+	forms := 1 + len(a.Variants)
+	if a.Sandboxed != nil {
+		forms++
+	}
+	return uint32(n * forms) // their headers are about the same
 }
 
 // Response returns a cached response.

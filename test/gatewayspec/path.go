@@ -27,6 +27,8 @@ func (f *Fixture) pathRules() []Rule {
 		}},
 		{"the content decides the type of a file without an extension", get(ipfs(docs, "page")),
 			[]expect{status(200), header("Content-Type", "text/html")}},
+		{"a page outside a pinned folder has an origin of its own", get(ipfs(docs, "page")),
+			[]expect{headerHas("Content-Security-Policy", "sandbox allow-scripts"), mutable}},
 		{"HEAD has the same headers", head(ipfs(docs, "a%20note.txt")), []expect{
 			status(200), text(""), headerHas("Content-Type", "text/plain"),
 			header("Content-Length", fmt.Sprint(len(note))),
@@ -123,7 +125,7 @@ func (f *Fixture) conditionRules() []Rule {
 		{"a CAR", get(path + "?format=car"), []expect{status(200), notModifiedAgain}},
 		{"a TAR", get(path + "?format=tar"), []expect{status(200), notModifiedAgain}},
 		{"DAG-CBOR", get(ipfs(f.cbor)), []expect{status(200), notModifiedAgain}},
-		{"a file under a name", get("/ipns/" + f.name.String() + "/index.html"),
+		{"a file under a name", get("/ipns/" + f.name.String() + "/docs/a%20note.txt"),
 			[]expect{status(200), notModifiedAgain}},
 		{"304 repeats the Etag", get(path).with("If-None-Match: " + etag),
 			[]expect{status(304), header("Etag", etag)}},
