@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/restore"
@@ -34,7 +35,11 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 	if _, err := p.consensus.Pins(ctx); err != nil {
 		return nil, err
 	}
-	proof, err := p.secrets.Proof()
+	keys, err := p.secrets.Keyring()
+	if err != nil {
+		return nil, err
+	}
+	proof, err := keys.Proof()
 	if err != nil {
 		return nil, err
 	}
@@ -48,29 +53,32 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 	}
 	return func(w io.Writer) error {
 		return p.InReadSnapshot(ctx, func(ctx context.Context) error {
-			return backup.Write(w, p.savedState(ctx, proof, used))
+			return backup.Write(w, p.savedState(ctx, keys, proof, used))
 		})
 	}, nil
 }
 
 // savedState returns the content of a backup.
-func (p *Peer) savedState(ctx context.Context, proof []byte, used map[string]uint64) backup.Source {
+func (p *Peer) savedState(ctx context.Context, keys *secrets.Keyring, proof []byte,
+	used map[string]uint64) backup.Source {
 	return backup.Source{
 		Taken: time.Now(), Seal: proof, Used: used,
-		Values: func(f func(backup.Value) error) error { return p.eachSavedValue(ctx, f) },
+		Values: func(f func(backup.Value) error) error { return p.eachSavedValue(ctx, keys, f) },
 		Pins:   func(f func(backup.Pin) error) error { return pins.EachSaved(ctx, p.consensus, f) },
 	}
 }
 
-// eachSavedValue calls write with the replicated values, and seals the confidential ones.
-func (p *Peer) eachSavedValue(ctx context.Context, write func(backup.Value) error) error {
-	out := &backup.SealingWriter{Write: write, SealKey: p.secrets.Seal}
+// eachSavedValue calls write with the replicated values, and seals the confidential ones. It
+// reseals values itself, because the leader may not have done that since a change of the secret.
+func (p *Peer) eachSavedValue(ctx context.Context, keys *secrets.Keyring,
+	write func(backup.Value) error) error {
+	out := &backup.SealingWriter{Write: write, SealKey: keys.Seal}
 	err := pins.EachValue(ctx, p.consensus, "", pins.EndOfKeys, func(key string, data []byte) error {
 		confidential, err := p.pinset.Resources.IsConfidential(ctx, key)
 		if err != nil {
 			return err
 		}
-		return out.Add(backup.Value{Key: key, Data: data}, confidential)
+		return out.Add(backup.Value{Key: key, Data: keys.Reseal(key, data)}, confidential)
 	})
 	if err != nil {
 		return err

@@ -61,6 +61,8 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	if err != nil {
 		return err
 	}
+	// The list of members is unreadable, and the peer may have missed a change of the secret.
+	known.Network.SetMemberCheck(func(peer.ID) bool { return true })
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
 	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Reason: why}) }

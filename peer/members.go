@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -56,14 +55,8 @@ func (p *Peer) openMembers(context.Context) error {
 	}
 	p.lead = lead.New(p.consensus, p.consensus.Leadership.MoveLead, p.members, p.logger)
 	p.host.SetCheck(p.members.Admits)
-	p.secrets.Join(p.consensus, p.members.Book)
-	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
-		// Only members may connect with a previous cluster secret. If this peer is in no cluster, Peers
-		// fails and the list is empty, so every peer with a previous secret is refused.
-		members, _ := p.consensus.RaftConfig.Peers(context.Background())
-		return slices.Contains(members, id)
-	})
-	return nil
+	p.secrets.Network.SetMemberCheck(p.consensus.RaftConfig.IsMember)
+	return p.secrets.Join(p.consensus, p.members.Book, p.consensus.HasState())
 }
 
 // listenToMembers starts serving hellos and requests to join. The parts that their handlers use

@@ -75,6 +75,10 @@ const (
 // although the rest of their space is not.
 const BucketSettings = Bucket + "/named/"
 
+// S3Keys is the key prefix of the records of S3 keys. Their JSON field "sealed" is encrypted again
+// like a Sealed value.
+const S3Keys = Access + "/s3/"
+
 // all lists the spaces. It is never modified.
 var all = [...]Space{
 	{Name: Access, Replayed: true, Leased: true, Overwritten: true},

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -18,7 +19,7 @@ import (
 const KindS3 = "s3"
 
 // s3Keys is the key prefix of the records of S3 keys. The access key ID follows it.
-const s3Keys = prefix + "s3/"
+const s3Keys = space.S3Keys
 
 // S3 configures the keys of the S3 API.
 type S3 struct {

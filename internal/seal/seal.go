@@ -23,6 +23,7 @@ const (
 	Exports      = "underlay exports 1"        // seals data that other clusters with the secret can open
 	Fingerprint  = "underlay secret mark 1"    // identifies the secret, and is public
 	SnapshotMACs = "underlay snapshot codes 1" // authenticates the snapshots of backups
+	Digests      = "underlay digests 1"        // lets members compare their tokens
 )
 
 // ErrSealed reports data that cannot be opened. It is damaged, or was sealed for another place or

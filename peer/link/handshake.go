@@ -28,6 +28,19 @@ const handshakeTimeout = 5 * time.Second
 // connection is closed, and libp2p can dial the address with the expected ID.
 func Identify(ctx context.Context, hostport string, key crypto.PrivKey,
 	secrets *Secrets) (peer.ID, error) {
+	id, err := identify(ctx, hostport, key, secrets.Current())
+	if spare := secrets.Spare(); spare != nil && errors.Is(err, ErrSecretDiffers) {
+		if id, err := identify(ctx, hostport, key, spare); err == nil && secrets.isMember(id) {
+			secrets.needSpare.Store(id, true)
+			return id, nil
+		}
+	}
+	secrets.needSpare.Delete(id)
+	return id, err
+}
+
+func identify(ctx context.Context, hostport string, key crypto.PrivKey,
+	secret []byte) (peer.ID, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	var dialer net.Dialer
@@ -39,7 +52,7 @@ func Identify(ctx context.Context, hostport string, key crypto.PrivKey,
 	// Closing the connection unblocks the handshake's reads when ctx ends.
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 
-	guarded, err := pnet.NewProtectedConn(secrets.Current(), raw)
+	guarded, err := pnet.NewProtectedConn(secret, raw)
 	if err != nil {
 		return "", fmt.Errorf("protect connection to %s: %w", hostport, err)
 	}

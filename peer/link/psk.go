@@ -41,7 +41,7 @@ func (u pskUpgrader) Upgrade(ctx context.Context, t transport.Transport, raw man
 	conn := newPSKConn(raw, u.secrets)
 	if dir == network.DirOutbound {
 		conn.setup.Do(func() {
-			conn.inner, conn.err = pnet.NewProtectedConn(u.secrets.Current(), conn.wire)
+			conn.inner, conn.err = pnet.NewProtectedConn(u.secrets.forDial(id), conn.wire)
 		})
 	}
 	return u.Upgrader.Upgrade(ctx, t, conn, dir, id, scope)
@@ -78,7 +78,7 @@ type pskConn struct {
 	setup sync.Once
 	inner net.Conn
 	err   error
-	// oldSecret is set if the other side uses one of the cluster's previous secrets.
+	// oldSecret is set if the other side uses an earlier secret, or the spare one.
 	oldSecret bool
 }
 
@@ -116,7 +116,7 @@ func (c *pskConn) selectSecret() {
 	if c.err != nil {
 		return
 	}
-	all := *c.secrets.all.Load()
+	all := c.secrets.accepted()
 	secret := all[0]
 	for i, s := range all {
 		first := make([]byte, len(multistreamHeader))

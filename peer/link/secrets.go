@@ -3,6 +3,7 @@ package link
 import (
 	"encoding/hex"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,12 +18,16 @@ type Secrets struct {
 	// all has the current secret, followed by the earlier ones.
 	all    atomic.Pointer[[][]byte]
 	member atomic.Pointer[func(peer.ID) bool]
+
+	spare     atomic.Pointer[[]byte] // see SetSpare
+	needSpare sync.Map               // set of the members that accept only the spare secret
 }
 
 // NewSecrets returns the set of a current secret and earlier ones. Each must have 32 bytes.
 func NewSecrets(current []byte, earlier ...[]byte) *Secrets {
 	s := &Secrets{}
 	s.Use(current, earlier...)
+	s.SetSpare(nil)
 	return s
 }
 
@@ -45,7 +50,33 @@ func Fingerprint(secret []byte) string {
 // Current returns the current secret.
 func (s *Secrets) Current() []byte { return (*s.all.Load())[0] }
 
-// SetMemberCheck sets which peers may connect with an earlier secret. By default none may.
+// SetSpare sets a secret that the cluster may have adopted while this peer was away, or nil. It
+// connects only members: those that come with it, and those that refuse the current secret.
+func (s *Secrets) SetSpare(secret []byte) { s.spare.Store(&secret) }
+
+// Spare returns the secret of SetSpare.
+func (s *Secrets) Spare() []byte { return *s.spare.Load() }
+
+// accepted returns the secrets of incoming connections, the current one first.
+func (s *Secrets) accepted() [][]byte {
+	all := *s.all.Load()
+	if spare := s.Spare(); spare != nil {
+		return append(slices.Clip(all), spare)
+	}
+	return all
+}
+
+// forDial returns the secret of an outgoing connection.
+func (s *Secrets) forDial(id peer.ID) []byte {
+	_, needed := s.needSpare.Load(id)
+	if spare := s.Spare(); needed && spare != nil {
+		return spare
+	}
+	return s.Current()
+}
+
+// SetMemberCheck sets which peers may connect with an earlier or a spare secret. By default
+// none may.
 func (s *Secrets) SetMemberCheck(is func(peer.ID) bool) { s.member.Store(&is) }
 
 func (s *Secrets) isMember(id peer.ID) bool {

@@ -71,3 +71,27 @@ func TestSecretChangesWhileTheHostRuns(t *testing.T) {
 		t.Errorf("the current secret gives %s, %v", id, err)
 	}
 }
+
+// A spare secret connects members in both directions, and nobody else.
+func TestSpareSecret(t *testing.T) {
+	for _, member := range []bool{true, false} {
+		secrets := NewSecrets(secretOf(1))
+		secrets.SetSpare(secretOf(2))
+		secrets.SetMemberCheck(func(peer.ID) bool { return member })
+		h := hostWith(t, secrets)
+		callee, caller := hostWith(t, NewSecrets(secretOf(2))), hostWith(t, NewSecrets(secretOf(2)))
+		_, err := Identify(t.Context(), hostport(t, callee), testkit.Key(t), secrets)
+		if member {
+			testkit.Must(t, err)
+			testkit.Must(t, h.Connect(t.Context(), peer.AddrInfo{ID: callee.ID(), Addrs: callee.Addrs()}))
+		} else if !errors.Is(err, ErrSecretDiffers) {
+			t.Errorf("a stranger is identified with the spare secret: %v", err)
+		}
+		if err = caller.Connect(t.Context(), peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}); err == nil {
+			_, err = caller.NewStream(t.Context(), h.ID(), "/ipfs/id/1.0.0")
+		}
+		if (err == nil) != member {
+			t.Errorf("member %t: it comes with the spare secret: %v", member, err)
+		}
+	}
+}

@@ -90,11 +90,15 @@ func countPins(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant
 
 // checkSplit looks for neighbours in other clusters, and stores the result for SplitWarnings and
 // CheckWrongCluster. It returns ErrJoinsOther if this peer should leave its empty cluster and join
-// one of them.
+// one of them, or start over with the new secret in its settings.
 func (j *Joiner) checkSplit(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !j.o.Consensus.CaughtUp() {
 		j.split.Store(&clusterSplit{})
 		return nil
+	}
+	if j.o.Secrets.Spare() != nil && !j.o.KeepEmptyCluster && j.o.Consensus.CheckEmpty(ctx) == nil {
+		j.o.Logger.Info("this cluster is empty; starting over with the new cluster.secret")
+		return ErrJoinsOther
 	}
 	others, refusing := j.discoverer.foreignNeighbours(members)
 	latest := clusterSplit{refusedSince: j.split.Load().refusedSince}

@@ -21,8 +21,8 @@ var (
 		"pins-only=true to keep them"))
 	// ErrOtherSecret is the error for a backup whose values this cluster cannot decrypt.
 	ErrOtherSecret = httperr.With(http.StatusConflict, errors.New("the backup was made with another "+
-		"cluster secret, so its keys and settings cannot be read; start the cluster with that secret, "+
-		"or use pins-only=true"))
+		"cluster secret, so its keys and settings cannot be read; give the cluster that secret with "+
+		`"underlay secret rotate --file", or use pins-only=true`))
 )
 
 func refuse(status int, format string, args ...any) error {

@@ -13,12 +13,15 @@ import (
 
 // startSeparately starts three peers as clusters of their own, calls use, and stops them. Then it
 // starts them again with settings for one cluster.
-func startSeparately(t *testing.T, use func(*Cluster)) *Cluster {
+func startSeparately(t *testing.T, ownSecrets bool, use func(*Cluster)) *Cluster {
 	t.Helper()
 	c := prepareThree(t)
 	joint := c.Peers[0].env[:1] // cluster.peers
-	for _, p := range c.Peers {
+	for i, p := range c.Peers {
 		p.env = nil
+		if ownSecrets && i > 0 {
+			p.env = []string{fmt.Sprintf("UNDERLAY_CLUSTER_SECRET=%064x", i)}
+		}
 		c.Restart(p)
 	}
 	c.AwaitReady(c.Peers...)
@@ -39,10 +42,10 @@ func startSeparately(t *testing.T, use func(*Cluster)) *Cluster {
 }
 
 // Peers that ran as empty clusters of their own form one cluster when their settings name each
-// other.
+// other, also if they had other secrets.
 func TestPeersOnceAloneBecomeOneCluster(t *testing.T) {
 	t.Parallel()
-	c := startSeparately(t, func(*Cluster) {})
+	c := startSeparately(t, true, func(*Cluster) {})
 	for _, p := range c.Peers {
 		Eventually(t, time.Minute, func() error { return p.reaches(3) })
 	}
@@ -75,7 +78,7 @@ func (p *Peer) alerts() (texts []string, err error) {
 func TestPeersOnceAloneKeepWhatTheyHave(t *testing.T) {
 	t.Parallel()
 	var pins []string // two of the first peer, one of the second
-	c := startSeparately(t, func(c *Cluster) {
+	c := startSeparately(t, false, func(c *Cluster) {
 		for i, p := range []*Peer{c.Peers[0], c.Peers[0], c.Peers[1]} {
 			cid, err := p.Add(fmt.Appendf(nil, "file %d", i), "")
 			if err == nil {

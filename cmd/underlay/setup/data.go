@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/members/secrets"
 )
 
-// This file judges the data directory. A peer that starts with a secret that its data does not know
-// gives that secret to its whole cluster, so the two must belong together.
+// This file judges the data directory. A peer keeps the secret of its data, whatever its settings
+// say, so the two must belong together.
 
 // knownSecrets returns the secrets that the peer in a data directory has had, the one in use first.
 // It returns none if no peer has run there.

@@ -12,15 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
@@ -33,12 +30,8 @@ const (
 	ringKey    = ringPrefix + ringID
 )
 
-const (
-	// offerPause is the pause between attempts to give the cluster the secret of the settings.
-	offerPause = time.Second
-	// adoptTimeout is how long a change waits for the connected members to adopt the new secret.
-	adoptTimeout = 10 * time.Second
-)
+// adoptTimeout is how long a change waits for the connected members to adopt the new secret.
+const adoptTimeout = 10 * time.Second
 
 // Member reports which secret a member has.
 type Member struct {
@@ -57,13 +50,27 @@ type Members interface {
 // conflict marks the error of a request that cannot succeed now.
 func conflict(err error) error { return httperr.With(http.StatusConflict, err) }
 
-// errSameSecret reports that the cluster already has the secret.
-var errSameSecret = conflict(errors.New("this is the cluster's secret already"))
-
-// Join connects the secrets with the cluster. Serve must run afterwards.
-func (s *Secrets) Join(state records.State, members Members) {
+// Join connects the secrets with the cluster, before any connection. Serve must run afterwards. A
+// peer without cluster data has no secret to keep, so it takes the one in its settings.
+func (s *Secrets) Join(state records.State, members Members, hasData bool) error {
 	s.state = state
 	s.members = members
+	switch at := s.active.Load().position(s.configured); {
+	case at < 0 && !hasData:
+		r, err := newRing(s.configured)
+		if err != nil {
+			return err
+		}
+		return s.use(r)
+	case at < 0:
+		s.o.Logger.Warn("cluster.secret is unknown to this peer, which keeps the cluster's secret "+
+			`unless that cluster is empty. Copy it to the settings, or change it with "underlay secret `+
+			`rotate"`, "from", s.o.SecretFile)
+	case at > 0:
+		s.o.Logger.Warn("cluster.secret is outdated, because the cluster has a new secret; this peer "+
+			"uses the new one. Copy it to the settings", "from", s.o.SecretFile)
+	}
+	return nil
 }
 
 func (s *Secrets) table() records.Table[sealedRing] {
@@ -72,23 +79,35 @@ func (s *Secrets) table() records.Table[sealedRing] {
 
 // Serve follows the cluster's secrets until ctx ends.
 func (s *Secrets) Serve(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		return records.Follow(ctx, s.state, space.Secret, s.o.Logger, "follow the cluster's secret",
-			loops.Quick, func(ctx context.Context) error {
-				if err := s.follow(); err != nil {
-					return err
+	return records.Follow(ctx, s.state, space.Secret, s.o.Logger, "follow the cluster's secret",
+		loops.Quick, func(ctx context.Context) error {
+			err := s.follow()
+			if errors.Is(err, errAhead) {
+				if err = s.state.Barrier(ctx); err == nil {
+					err = s.adopt(true)
 				}
+			}
+			if errors.Is(err, errOtherSecret) { // a retry cannot help
+				s.o.Logger.Error("this peer cannot read the keys and settings of the cluster", "error", err)
+				err = nil
+			}
+			if err == nil {
 				_ = s.members.Announce(ctx) // Membership repeats the announcement
-				return nil
-			})
-	})
-	g.Go(func() error { return s.offer(ctx) })
-	return g.Wait()
+			}
+			return err
+		})
 }
 
-// follow adopts the secrets that this peer has applied.
-func (s *Secrets) follow() error {
+// errAhead reports an applied state that lacks this peer's secret. The peer is replaying its log,
+// or the disks of the cluster have gone back.
+var errAhead = errors.New("this peer has a later secret than its state")
+
+// follow adopts the secrets that this peer has applied. The error may be errAhead or
+// errOtherSecret.
+func (s *Secrets) follow() error { return s.adopt(false) }
+
+// adopt is follow. If the state is known to be current, it also returns to an earlier secret.
+func (s *Secrets) adopt(current bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stored, err := s.table().Get(consensus.WithStale(context.Background()), ringID)
@@ -96,17 +115,12 @@ func (s *Secrets) follow() error {
 		return err
 	}
 	mine := s.active.Load().ring
-	next, err := stored.Value.open(mine.Secrets)
-	if errors.Is(err, errOtherSecret) {
-		s.o.Logger.Error("this peer cannot read the keys and settings of the cluster; put the current "+
-			"secret into cluster.secret", "error", err)
-		return nil
-	}
+	next, err := stored.Value.open(s.known())
 	if err != nil {
 		return fmt.Errorf("read the cluster's secrets: %w", err)
 	}
-	if next.position(mine.Secrets[0]) < 0 {
-		next = next.withOffer(mine.Secrets[0])
+	if next.position(mine.Secrets[0]) < 0 && !current {
+		return errAhead
 	}
 	if reflect.DeepEqual(next, mine) {
 		return nil
@@ -117,27 +131,9 @@ func (s *Secrets) follow() error {
 	return s.use(next)
 }
 
-// offer gives the cluster a new secret from this peer's settings.
-func (s *Secrets) offer(ctx context.Context) error {
-	fails := logging.Throttle{Logger: s.o.Logger, FailureMessage: "the cluster has not adopted the new " +
-		"cluster.secret of this peer yet; retrying", RecoveryMessage: "the cluster has the new secret"}
-	ctx, loop := loops.Start(ctx, "offer a new secret", loops.Quick)
-	defer loop.Stop()
-	for loop.Tick(ctx, offerPause) {
-		if now := s.active.Load(); now.Offered {
-			audited := authz.WithAction(ctx, &authz.Action{
-				What: "adopt a changed cluster.secret from the settings of a peer"})
-			err := s.change(audited, now.Secrets[0])
-			if errors.Is(err, errSameSecret) {
-				err = s.follow()
-			}
-			if ctx.Err() == nil {
-				fails.Record(err)
-				loop.Fail(err)
-			}
-		}
-	}
-	return nil
+// known returns the secrets with which this peer tries to open the cluster's ring.
+func (s *Secrets) known() [][]byte {
+	return append(slices.Clip(s.active.Load().Secrets), s.configured)
 }
 
 // RotateSecret gives the cluster a new secret, a random one if secret is nil. It returns the
@@ -176,7 +172,7 @@ func (s *Secrets) change(ctx context.Context, secret []byte) error {
 		case -1:
 			return old.rotated(secret)
 		case 0:
-			return old, errSameSecret
+			return old, conflict(errors.New("this is the cluster's secret already"))
 		}
 		return old, conflict(errors.New("the cluster has had this secret before; choose a new one"))
 	})
@@ -193,10 +189,9 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		if err != nil {
 			return nil, err
 		}
-		mine := s.active.Load().ring
-		old := mine.withoutOffer()
+		old := s.active.Load().ring
 		if stored.Revision > 0 {
-			old, err = stored.Value.open(mine.Secrets)
+			old, err = stored.Value.open(s.known())
 		}
 		if err != nil {
 			return nil, err

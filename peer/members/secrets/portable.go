@@ -35,7 +35,7 @@ func (s *Secrets) OpenPortable(place string, sealed []byte) ([]byte, error) {
 
 // Mark identifies the cluster's current secret, without revealing it.
 func (s *Secrets) Mark() string {
-	return link.Fingerprint(s.active.Load().withoutOffer().Secrets[0])
+	return link.Fingerprint(s.active.Load().Secrets[0])
 }
 
 // Code returns the HMAC-SHA256 of a text under the secret with a mark. It returns nil if the
@@ -50,4 +50,13 @@ func (s *Secrets) Code(mark string, text []byte) []byte {
 		}
 	}
 	return nil
+}
+
+// Digest returns a digest by which members compare a token. It survives a change of the secret.
+// Without the cluster's first secret, it is of no use for guessing the token.
+func (s *Secrets) Digest(token string) string {
+	key, _ := seal.Derive(s.First(), seal.Digests) // newRing has checked the secret
+	code := hmac.New(sha256.New, key)
+	code.Write([]byte(token))
+	return fmt.Sprintf("%x", code.Sum(nil)[:8])
 }

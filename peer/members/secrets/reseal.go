@@ -1,8 +1,11 @@
 package secrets
 
 import (
+	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/underlay/underlay/consensus"
@@ -31,13 +34,15 @@ func (s *Secrets) finishRotation(ctx context.Context) (more bool, err error) {
 	}
 	now := s.active.Load()
 	if s.resealedRevision != stored.Revision {
-		more, err = s.reseal(ctx, now)
+		if now, err = s.Keyring(); err == nil {
+			more, err = s.reseal(ctx, now)
+		}
 		if err != nil || more {
 			return more, err
 		}
 		s.resealedRevision = stored.Revision
 	}
-	if now.OldInUse == 0 || now.Offered {
+	if now.OldInUse == 0 {
 		return false, nil
 	}
 	members, err := s.members.SecretsOfMembers(ctx)
@@ -59,23 +64,22 @@ func (s *Secrets) finishRotation(ctx context.Context) (more bool, err error) {
 
 // reseal reseals values that have an earlier data key with the newest one. It returns true if one
 // of them has changed meanwhile.
-func (s *Secrets) reseal(ctx context.Context, now *activeRing) (more bool, err error) {
+func (s *Secrets) reseal(ctx context.Context, now *Keyring) (more bool, err error) {
+	prefixes := []string{space.S3Keys}
 	for _, kind := range space.All() {
-		if !kind.Sealed {
-			continue
+		if kind.Sealed {
+			prefixes = append(prefixes, kind.Name+"/")
 		}
-		values, err := s.state.Values(consensus.WithStale(ctx), kind.Name+"/")
+	}
+	for _, prefix := range prefixes {
+		values, err := s.state.Values(consensus.WithStale(ctx), prefix)
 		if err != nil {
 			return false, err
 		}
 		var ops []pinset.Op
 		for _, v := range values {
-			if _, err := now.sealers[0].Open(v.Key, v.Data); err == nil {
-				continue
-			}
-			if plain, err := now.open(v.Key, v.Data); err == nil { // else unsealed, or an unknown key
-				ops = append(ops, pinset.SetValueOp(v.Key, now.sealers[0].Seal(v.Key, plain)).
-					IfRevision(v.Revision))
+			if data := now.Reseal(v.Key, v.Data); !bytes.Equal(data, v.Data) {
+				ops = append(ops, pinset.SetValueOp(v.Key, data).IfRevision(v.Revision))
 			}
 		}
 		if len(ops) == 0 {
@@ -92,14 +96,44 @@ func (s *Secrets) reseal(ctx context.Context, now *activeRing) (more bool, err e
 	return more, nil
 }
 
+// Reseal returns a replicated value with its secret sealed by the newest data key. Other values
+// stay as they are.
+func (r *Keyring) Reseal(key string, data []byte) []byte {
+	switch {
+	case len(r.sealers) == 1:
+	case space.Of(key).Sealed:
+		return r.sealAgain(key, data)
+	case strings.HasPrefix(key, space.S3Keys):
+		var fields map[string]json.RawMessage
+		var sealed []byte
+		if json.Unmarshal(data, &fields) == nil && json.Unmarshal(fields["sealed"], &sealed) == nil {
+			// Replacing the text keeps the record's version and its other fields.
+			text := base64.StdEncoding.AppendEncode
+			return bytes.Replace(data, text(nil, sealed), text(nil, r.sealAgain(key, sealed)), 1)
+		}
+	}
+	return data
+}
+
+func (r *Keyring) sealAgain(key string, sealed []byte) []byte {
+	if _, err := r.sealers[0].Open(key, sealed); err == nil {
+		return sealed
+	}
+	plain, err := r.open(key, sealed)
+	if err != nil { // it is not sealed, or its data key is unknown
+		return sealed
+	}
+	return r.Seal(key, plain)
+}
+
 // proofKey is the key for which a proof is sealed.
 const proofKey = "backup"
 
 // Proof returns the data that lets clusters with the same secret open a backup's values.
-func (s *Secrets) Proof() ([]byte, error) {
-	now := s.active.Load().withoutOffer()
+func (r *Keyring) Proof() ([]byte, error) {
+	now := r.ring
 	if len(now.Keys) == 1 { // a cluster of a release before 0.3 opens it too
-		return s.Seal(proofKey, nil), nil
+		return r.Seal(proofKey, nil), nil
 	}
 	now.OldInUse = 0
 	w, err := now.wrap()
@@ -126,7 +160,7 @@ func (s *Secrets) Opener(proof []byte) (open func(string, []byte) ([]byte, error
 		return s.Open, true
 	}
 	theirs, ours := s.ringOf(proof)
-	var all activeRing
+	var all Keyring
 	for _, key := range theirs.Keys {
 		sealer, err := seal.New(key)
 		if err != nil {

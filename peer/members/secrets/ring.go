@@ -19,7 +19,8 @@ type ring struct {
 	OldInUse int `json:"late,omitempty"`
 	// Keys are the data keys. The first one seals new values, and each opens older ones.
 	Keys [][]byte `json:"keys"`
-	// Offered marks a current secret from this peer's settings that the cluster has not adopted.
+	// Offered marks a first secret that release 0.8 took from this peer's settings, and that the
+	// cluster has not adopted. It is only read.
 	Offered bool `json:"offered,omitempty"`
 }
 
@@ -47,14 +48,6 @@ func (r ring) rotated(secret []byte) (ring, error) {
 	}, nil
 }
 
-// withOffer returns the ring with a new secret for this peer alone.
-func (r ring) withOffer(secret []byte) ring {
-	r.Secrets = append([][]byte{secret}, r.Secrets...)
-	r.OldInUse++
-	r.Offered = true
-	return r
-}
-
 // withoutOffer returns the ring without an offered secret.
 func (r ring) withoutOffer() ring {
 	if r.Offered {
@@ -63,20 +56,6 @@ func (r ring) withoutOffer() ring {
 		r.Offered = false
 	}
 	return r
-}
-
-// resembles reports whether a secret shares half of its bytes with one of the ring. Random secrets
-// never do, so it is a mistyped copy.
-func (r ring) resembles(secret []byte) bool {
-	return slices.ContainsFunc(r.Secrets, func(known []byte) bool {
-		same := 0
-		for i := range min(len(known), len(secret)) {
-			if known[i] == secret[i] {
-				same++
-			}
-		}
-		return same >= len(secret)/2
-	})
 }
 
 // position returns the position of a secret in the ring, or -1.
@@ -108,7 +87,8 @@ func (r ring) wrap() (sr sealedRing, err error) {
 }
 
 // errOtherSecret reports a ring that none of this peer's secrets opens.
-var errOtherSecret = errors.New("the data keys of the cluster are sealed with another secret")
+var errOtherSecret = errors.New("the data keys of the cluster are sealed with another secret; " +
+	"put the current one into cluster.secret")
 
 // open returns the ring, if one of the secrets opens it.
 func (sr sealedRing) open(secrets [][]byte) (r ring, err error) {

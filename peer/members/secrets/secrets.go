@@ -5,8 +5,8 @@
 // value still opens.
 //
 // Promise: the members adopt a new secret while they run. An absent member returns with its old
-// secret and then adopts the new one. A former secret never becomes current again, even if some
-// peer's settings still have it.
+// secret and then adopts the new one. Only RotateSecret changes the secret, and a peer's settings
+// never do.
 //
 // Start reading at ring.go, then change.go. Package link has the connections.
 package secrets
@@ -42,27 +42,27 @@ type Secrets struct {
 	// Network has the secrets that admit peers to the private network.
 	Network *link.Secrets
 
-	o       Options
-	state   records.State // nil before Join
-	members Members
+	o          Options
+	configured []byte        // the secret in this peer's settings
+	state      records.State // nil before Join
+	members    Members
 
 	mu     sync.Mutex // held while active is replaced
-	active atomic.Pointer[activeRing]
+	active atomic.Pointer[Keyring]
 
 	resealedRevision uint64 // the ring revision with which the leader has resealed all values
 }
 
-// activeRing is the key ring in use, with a sealer for each data key.
-type activeRing struct {
+// Keyring has the secrets and data keys of one moment. It is immutable.
+type Keyring struct {
 	ring
 	sealers []*seal.Sealer // one for each key
 }
 
-// Open returns the secrets of a peer's last run. configured is the one in its settings. If the
-// cluster has never had it, this peer uses it from now on, and offers it to the cluster, unless it
-// looks mistyped.
+// Open returns the secrets of a peer's last run, or else configured, which is the one in its
+// settings. An unknown configured secret is only a spare, see [link.Secrets.SetSpare].
 func Open(o Options, configured []byte) (*Secrets, error) {
-	s := &Secrets{o: o, Network: link.NewSecrets(configured)}
+	s := &Secrets{o: o, configured: configured, Network: link.NewSecrets(configured)}
 	var r ring
 	raw, err := os.ReadFile(o.File)
 	if err == nil {
@@ -78,21 +78,7 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 			return nil, err
 		}
 	}
-	if r.position(configured) != 0 && len(r.Secrets) > 1 { // the settings no longer offer it
-		r = r.withoutOffer()
-	}
-	switch at := r.position(configured); {
-	case at > 0:
-		o.Logger.Warn("cluster.secret is outdated, because the cluster has a new secret; this peer "+
-			"uses the new one. Copy it to the settings", "from", o.SecretFile)
-	case at < 0 && r.resembles(configured):
-		o.Logger.Error("cluster.secret looks mistyped; this peer keeps the cluster's secret. Copy it "+
-			"to the settings", "from", o.SecretFile)
-	case at < 0:
-		o.Logger.Warn("cluster.secret has changed; this peer gives the new secret to the whole cluster")
-		r = r.withOffer(configured)
-	}
-	return s, s.use(r)
+	return s, s.use(r.withoutOffer())
 }
 
 // Known returns the secrets that a peer has saved in Options.File, the one in use first. The peer
@@ -111,7 +97,7 @@ func Known(file string) ([][]byte, error) {
 
 // use saves a ring and starts using it.
 func (s *Secrets) use(r ring) error {
-	next := &activeRing{ring: r}
+	next := &Keyring{ring: r}
 	for _, key := range r.Keys {
 		sealer, err := seal.New(key)
 		if err != nil {
@@ -136,7 +122,21 @@ func (s *Secrets) use(r ring) error {
 	}
 	s.active.Store(next)
 	s.Network.Use(r.Secrets[0], r.Secrets[1:1+r.OldInUse]...)
+	var spare []byte
+	if r.position(s.configured) < 0 {
+		spare = s.configured
+	}
+	s.Network.SetSpare(spare)
 	return nil
+}
+
+// Keyring returns the keys of the applied state, for work that must not see a change of the secret.
+// It fails if this peer cannot open them.
+func (s *Secrets) Keyring() (*Keyring, error) {
+	if err := s.follow(); err != nil && !errors.Is(err, errAhead) {
+		return nil, err
+	}
+	return s.active.Load(), nil
 }
 
 // First returns the oldest known secret. It identifies the cluster across changes of the secret.
@@ -146,9 +146,10 @@ func (s *Secrets) First() []byte {
 }
 
 // Seal encrypts a value for its key. See seal.Sealer.
-func (s *Secrets) Seal(key string, plain []byte) []byte {
-	return s.active.Load().sealers[0].Seal(key, plain)
-}
+func (s *Secrets) Seal(key string, plain []byte) []byte { return s.active.Load().Seal(key, plain) }
+
+// Seal encrypts a value with the newest data key.
+func (r *Keyring) Seal(key string, plain []byte) []byte { return r.sealers[0].Seal(key, plain) }
 
 // Open decrypts a value. The error matches seal.ErrSealed.
 func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
@@ -164,7 +165,7 @@ func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
 	return s.active.Load().open(key, sealed)
 }
 
-func (r *activeRing) open(key string, sealed []byte) (plain []byte, err error) {
+func (r *Keyring) open(key string, sealed []byte) (plain []byte, err error) {
 	for _, sealer := range r.sealers {
 		plain, err = sealer.Open(key, sealed)
 		if err == nil {

@@ -3,7 +3,9 @@ package secrets
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,8 +16,10 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
@@ -27,6 +31,7 @@ type fleet struct {
 	state records.State
 	peers []*Secrets
 	older []string // further members, which run an earlier release
+	empty bool     // peers start without cluster data
 }
 
 func newFleet(t *testing.T) *fleet { return &fleet{t: t, state: lone.Open(t, t.TempDir())} }
@@ -54,7 +59,7 @@ func (f *fleet) open(dir string, configured []byte) *Secrets {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	s.Join(f.state, f)
+	testkit.Must(f.t, s.Join(f.state, f, !f.empty))
 	f.peers = append(f.peers, s)
 	return s
 }
@@ -159,34 +164,99 @@ func TestRefusedChanges(t *testing.T) {
 	}
 }
 
-// A new secret in the settings of one peer becomes the cluster's. An outdated one does not.
+// The settings choose the secret only for a peer without cluster data.
 func TestSettings(t *testing.T) {
 	f, dir := newFleet(t), t.TempDir()
-	first, other := f.open(dir, secret(1)), f.open(t.TempDir(), secret(1))
-	f.store("key/old", first)
-	f.stop(first)
-	again := f.open(dir, secret(2))
-	f.wantOpen("key/old", true, again)
-	if !again.active.Load().Offered {
-		t.Fatal("the new secret of the settings does not go to the cluster")
+	start := func(when string, configured, want byte) *Secrets {
+		t.Helper()
+		s := f.open(dir, secret(configured))
+		f.stop(s)
+		testkit.Must(t, s.follow())
+		shown, err := os.ReadFile(filepath.Join(dir, "secret"))
+		if !bytes.Equal(s.Network.Current(), secret(want)) || s.Mark() != link.Fingerprint(secret(want)) ||
+			string(shown) != fmt.Sprintf("%x\n", secret(want)) {
+			t.Errorf("%s: the secret is %x, and its file has %s, %v", when, s.Network.Current(), shown, err)
+		}
+		return s
 	}
-	if err := again.change(authz.AsOperator(t.Context()), secret(2)); err != nil {
-		t.Fatal(err)
+	f.empty = true
+	start("a wrong first start", 9, 9)
+	f.store("key/old", start("its correction", 1, 1))
+	f.empty = false
+	f.wantOpen("key/old", true, start("a foreign secret", 8, 1))
+
+	offered, err := json.Marshal(ring{Secrets: [][]byte{secret(8), secret(1)}, OldInUse: 1,
+		Keys: start("its correction", 1, 1).active.Load().Keys, Offered: true})
+	testkit.Must(t, errors.Join(err, os.WriteFile(filepath.Join(dir, "secrets.json"), offered, 0o600)))
+	start("an offer of the previous release", 8, 1)
+
+	other := f.open(t.TempDir(), secret(1))
+	_, _, err = other.RotateSecret(authz.AsOperator(t.Context()), secret(2))
+	testkit.Must(t, err)
+	f.settle(other) // locks the first secret out
+	f.wantOpen("key/old", true, start("a missed rotation", 2, 2))
+	start("outdated settings", 1, 2)
+}
+
+// A peer keeps its secret while its state is behind, and follows a cluster that has gone back.
+func TestStateWithAnEarlierSecret(t *testing.T) {
+	f, ctx := newFleet(t), authz.AsOperator(t.Context())
+	s := f.open(t.TempDir(), secret(1))
+	testkit.Must(t, s.change(ctx, secret(2)))
+	earlier, err := f.state.Value(ctx, ringKey)
+	testkit.Must(t, errors.Join(err, s.change(ctx, secret(3))))
+	testkit.Must(t, records.Commit(ctx, f.state, pinset.SetValueOp(ringKey, earlier.Data)))
+	if err := s.follow(); !errors.Is(err, errAhead) || !bytes.Equal(s.Network.Current(), secret(3)) {
+		t.Errorf("behind: the secret is %x, %v", s.Network.Current(), err)
 	}
-	if err := other.follow(); err != nil || !bytes.Equal(other.Network.Current(), secret(2)) {
-		t.Errorf("the other peer has %x, %v", other.Network.Current(), err)
+	if err := s.adopt(true); err != nil || !bytes.Equal(s.Network.Current(), secret(2)) {
+		t.Errorf("gone back: the secret is %x, %v", s.Network.Current(), err)
 	}
-	f.wantOpen("key/old", true, again, other)
-	f.stop(again)
-	outdated := f.open(dir, secret(1))
-	if now := outdated.active.Load(); now.Offered ||
-		!bytes.Equal(outdated.Network.Current(), secret(2)) {
-		t.Errorf("with outdated settings the secret is %x", outdated.Network.Current())
+}
+
+// After a rotation the old data key opens no kind of value: at once in a backup, and in the state
+// when a leader has finished.
+func TestAllKindsAreSealedAgain(t *testing.T) {
+	const s3Key, head = space.S3Keys + "UL1", `{"version":2,"future":1,"sealed":`
+	f, ctx := newFleet(t), authz.AsOperator(t.Context())
+	s := f.open(t.TempDir(), secret(1))
+	old, keys := s.active.Load(), []string{s3Key}
+	field, _ := json.Marshal(s.Seal(s3Key, []byte("plain "+s3Key)))
+	testkit.Must(t, records.Commit(ctx, f.state,
+		pinset.SetValueOp(s3Key, []byte(head+string(field)+"}"))))
+	for _, kind := range space.All() {
+		if kind.Sealed {
+			keys = append(keys, kind.Name+"/a")
+			f.store(kind.Name+"/a", s)
+		}
 	}
-	shown, err := os.ReadFile(filepath.Join(dir, "secret"))
-	if err != nil || string(shown) != strings.Repeat("02", 32)+"\n" {
-		t.Errorf("the file for people has %s, %v", shown, err)
+	check := func(where string, read func(key string, data []byte) []byte) {
+		for _, key := range keys {
+			stored, err := f.state.Value(ctx, key)
+			testkit.Must(t, err)
+			sealed := read(key, stored.Data)
+			if key == s3Key {
+				field := strings.TrimSuffix(strings.TrimPrefix(string(sealed), head), "}")
+				testkit.Must(t, json.Unmarshal([]byte(field), &sealed))
+			}
+			if _, err := old.open(key, sealed); err == nil {
+				t.Errorf("%s, the old secret opens %s", where, key)
+			}
+			if plain, err := s.Open(key, sealed); string(plain) != "plain "+key {
+				t.Errorf("%s, %s is %q, %v", where, key, plain, err)
+			}
+		}
 	}
+	testkit.Must(t, s.change(ctx, secret(2)))
+	_, err := f.open(t.TempDir(), secret(3)).Keyring()
+	if f.peers = f.peers[:1]; !errors.Is(err, errOtherSecret) {
+		t.Errorf("a peer without the keys would write a backup: %v", err)
+	}
+	joined, err := f.open(t.TempDir(), secret(2)).Keyring() // it never had the old secret
+	testkit.Must(t, err)
+	check("in a backup", joined.Reseal)
+	f.settle(s)
+	check("in the state", func(_ string, data []byte) []byte { return data })
 }
 
 // Clusters with the secret of a backup open its values, and others do not.
@@ -199,7 +269,7 @@ func TestBackups(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		proof, err := from.Proof()
+		proof, err := from.active.Load().Proof()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -220,24 +290,6 @@ func TestBackups(t *testing.T) {
 		}
 		if ok, err := from.Accept(authz.AsOperator(t.Context()), proof); err != nil || !ok {
 			t.Errorf("rotated %v: the cluster refuses its own earlier backup: %v", rotated, err)
-		}
-	}
-}
-
-// A mistyped secret is not offered to the cluster, and corrected settings withdraw an offer.
-func TestTyposInSettings(t *testing.T) {
-	f, dir := newFleet(t), t.TempDir()
-	mistyped := secret(1)
-	mistyped[7] = 0x10
-	for i, start := range []struct{ configured, want []byte }{
-		{secret(1), secret(1)}, {mistyped, secret(1)}, {secret(2), secret(2)}, {secret(2), secret(2)},
-		{secret(3), secret(3)}, {secret(1), secret(1)},
-	} {
-		s := f.open(dir, start.configured)
-		now, offers := s.active.Load(), !bytes.Equal(start.want, secret(1))
-		if !bytes.Equal(s.Network.Current(), start.want) || now.Offered != offers ||
-			len(now.Secrets) != 1+now.OldInUse || !bytes.Equal(s.First(), secret(1)) {
-			t.Errorf("start %d: %+v, want the secret %x", i, now.ring, start.want)
 		}
 	}
 }
