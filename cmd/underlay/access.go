@@ -68,6 +68,7 @@ func (d *daemon) readSecrets() (err error) {
 	if err != nil {
 		return err
 	}
+	d.settings.useTokens(d.conf, d.tokens)
 	if d.conf.API.TLSAutomatic {
 		d.automatic = &automaticTLS{hosts: domains.New(domains.Options{Settings: d.domainSettings()})}
 	}

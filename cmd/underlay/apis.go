@@ -185,7 +185,12 @@ func (s overviewSource) Vitals(ctx context.Context) (api.Vitals, error) {
 
 // SettingDigests implements overview.Self.
 func (s overviewSource) SettingDigests() map[string]string {
-	return s.d.settings.current.Load().Digests()
+	digests := s.d.settings.current.Load().Digests()
+	digests[overview.AdminToken] = ""
+	if token := *s.d.settings.adminToken.Load(); token != "" {
+		digests[overview.AdminToken] = s.Secrets().Digest(string(token))
+	}
+	return digests
 }
 
 // Cluster implements overview.Self.

@@ -25,6 +25,8 @@ type settings struct {
 	shared  atomic.Pointer[string]        // the SharedDigest of current, which is read every second
 	read    func() (config.Config, error)
 	logger  *slog.Logger
+
+	adminToken atomic.Pointer[config.Secret] // see useTokens
 }
 
 // preparer checks new settings and the files that they name. Nothing changes until use is called.
@@ -34,6 +36,7 @@ func newSettings(conf config.Config, read func() (config.Config, error),
 	logger *slog.Logger) *settings {
 	s := &settings{read: read, logger: logger}
 	s.store(conf, conf)
+	s.useTokens(conf, tokens{})
 	return s
 }
 
@@ -41,6 +44,15 @@ func (s *settings) store(current, latest config.Config) {
 	s.current.Store(&current)
 	s.latest.Store(&latest)
 	s.shared.Store(new(current.SharedDigest()))
+}
+
+// useTokens records the admin token in use, which the members compare. A token that the peer has
+// generated for api.require_token differs on purpose, and counts as none.
+func (s *settings) useTokens(conf config.Config, t tokens) {
+	if conf.API.AdminToken == "" && conf.API.AdminTokenFile == "" {
+		t.admin = ""
+	}
+	s.adminToken.Store(&t.admin)
 }
 
 // drainDelay returns how long the listeners stay open after shutdown begins.
@@ -182,5 +194,6 @@ func (d *daemon) prepareAccess(now config.Config) (use func(), err error) {
 	return func() {
 		useCerts()
 		d.guard.Use(terms)
+		d.settings.useTokens(now, tokens)
 	}, err
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
+// AdminToken names the admin token in use among the SettingDigests, wherever it comes from.
+const AdminToken = "api.admin_token"
+
 // mismatchAlerts returns an alert for each setting that must agree and does not. It compares the
 // responding members that report the setting. Waiting never ends these alerts, so they enter
 // neither the caution nor the margin.
@@ -26,12 +29,17 @@ func (d draft) mismatchAlerts() (found []api.Alert) {
 		}
 	}
 	for _, setting := range slices.Sorted(maps.Keys(peers)) {
-		if len(peers[setting]) > 1 {
-			found = append(found, api.Alert{Kind: api.AlertMismatch,
-				Text: "The setting " + setting + " differs: " + describeGroups(peers[setting]) + ".",
-				Repair: "Clients get different results from these peers. Give them the same value, and " +
-					"restart the changed ones."})
+		if len(peers[setting]) < 2 {
+			continue
 		}
+		repair := "Clients get different results from these peers. Give them the same value, and " +
+			"restart the changed ones."
+		if setting == AdminToken {
+			repair = "Each of these tokens controls the whole cluster. Give all peers the current one, " +
+				"and reload the changed ones."
+		}
+		found = append(found, api.Alert{Kind: api.AlertMismatch, Repair: repair,
+			Text: "The setting " + setting + " differs: " + describeGroups(peers[setting]) + "."})
 	}
 	return found
 }

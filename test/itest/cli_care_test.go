@@ -104,5 +104,12 @@ func (cl *commandLine) findsNewToken(t *testing.T, p *Peer) {
 		reload(t, p, "changed=[api.admin_token_file]",
 			func(settings map[string]any) { set(settings, "api", "admin_token_file", file) })
 		cl.expect(0, p.Name, "status")
+		Eventually(t, time.Minute, func() error {
+			out := strings.Join(strings.Fields(cl.must("status")), " ")
+			if strings.Contains(out, "api.admin_token differs: one value on "+p.Name+";") != (file != "") {
+				return fmt.Errorf("with the token file %q, the status is: %s", file, out)
+			}
+			return nil
+		})
 	}
 }
