@@ -141,3 +141,21 @@ func TestSecretDiffers(t *testing.T) {
 		}
 	}
 }
+
+// The members compare an admin token from the settings, but not one that a peer has generated.
+func TestComparedAdminToken(t *testing.T) {
+	for _, row := range []struct {
+		api  config.API
+		want config.Secret
+	}{
+		{config.API{AdminToken: "token"}, "token"},
+		{config.API{AdminTokenFile: "file", RequireToken: true}, "token"},
+		{config.API{RequireToken: true}, ""},
+	} {
+		s := newSettings(config.Config{}, nil, nil)
+		s.useTokens(config.Config{API: row.api}, tokens{admin: "token"})
+		if got := *s.adminToken.Load(); got != row.want {
+			t.Errorf("%+v: compared %q, want %q", row.api, string(got), string(row.want))
+		}
+	}
+}

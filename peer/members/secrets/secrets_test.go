@@ -173,7 +173,8 @@ func TestSettings(t *testing.T) {
 		f.stop(s)
 		testkit.Must(t, s.follow())
 		shown, err := os.ReadFile(filepath.Join(dir, "secret"))
-		if !bytes.Equal(s.Network.Current(), secret(want)) || s.Mark() != link.Fingerprint(secret(want)) ||
+		if !bytes.Equal(s.Network.Current(), secret(want)) ||
+			s.Mark() != link.Fingerprint(secret(want)) ||
 			string(shown) != fmt.Sprintf("%x\n", secret(want)) {
 			t.Errorf("%s: the secret is %x, and its file has %s, %v", when, s.Network.Current(), shown, err)
 		}
