@@ -19,6 +19,8 @@ const (
 	CodeUnknownRoute ErrorCode = "unknown_route"
 	// CodeNeedsForce: the request is unsafe, and the parameter force=true overrides the refusal.
 	CodeNeedsForce ErrorCode = "needs_force"
+	// CodeInProgress: the request waits for work that goes on in the background; repeat it.
+	CodeInProgress ErrorCode = "in_progress"
 	// CodeRenewalLimit: the certificate must not be ordered again yet.
 	CodeRenewalLimit ErrorCode = "renewal_limit"
 	// CodeNoLeader: the peer has found no leader.

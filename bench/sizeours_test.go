@@ -155,7 +155,7 @@ func (o *ourStore) fetch(started func(pid int), done func()) {
 	started(p.PID)
 	o.awaitPins(p, len(o.pinned))
 	done()
-	_, err := o.peer.Do(http.MethodDelete, "/peers/"+p.ID)
+	_, err := o.peer.Do(http.MethodDelete, "/peers/"+p.ID+"?force=true")
 	o.check(err)
 	o.cluster.KillAll(p)
 	o.check(os.RemoveAll(filepath.Join(p.Dir(), "data")))

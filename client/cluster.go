@@ -26,7 +26,8 @@ func (c *Client) AddPeer(ctx context.Context, id string) (clusterapi.ID, error) 
 }
 
 // RemovePeer removes a member from the cluster. It returns an [*Error] with status 409 if the
-// member is connected and has the last copy of some content.
+// member may have the last copy of some content. Its code is [api.CodeInProgress] while the last
+// holders read their copies.
 func (c *Client) RemovePeer(ctx context.Context, id string) error {
 	return c.do(ctx, route("DELETE /peers/{}", id))
 }

@@ -82,8 +82,9 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.readCheckpoint, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus,
 		p.openIPNS, p.openSettings, p.openReconciler, p.openUsage, p.openMembers, p.openCalls,
-		p.openPrefetcher, p.openPins, p.openMover, p.listenToMembers, p.openFiles, p.openPublic,
-		p.openMethods, p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
+		p.openPrefetcher, p.openReads, p.openPins, p.openMover, p.listenToMembers, p.openFiles,
+		p.openPublic, p.openMethods, p.openRemovals, p.registerResources, p.registerYield,
+		p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -267,6 +268,7 @@ func (p *Peer) openReconciler(context.Context) error {
 		ID: p.ID(), Name: p.opts.Name, Node: reconcile.KuboNode(p.node), Pins: p.localPins,
 		Feed: p.consensus, Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Logger: p.logger,
 		OnRelease:  p.maintainer.Release,
+		OnOnlyCopy: func(ctx context.Context, c clusterapi.Cid) { p.reads.NoteFetched(ctx, c) },
 		Checkpoint: p.takeCheckpoint(),
 		Members:    func(ctx context.Context) ([]peer.ID, error) { return p.members.StoringMembers(ctx) },
 		Share:      func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },
@@ -284,7 +286,7 @@ func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
 		Host: p.members.CallHost(), Pinset: p.consensus, Local: p.reconciler,
 		LastKnown: p.members.LastKnown, Alive: p.members.Contacts.Alive,
-		WithoutEdges: p.members.WithoutEdges, Disks: &p.disks,
+		WithoutEdges: p.members.WithoutEdges, Disks: &p.disks, ReadBack: p.reads.Pin,
 		AckReplicas:  func() int { return p.tuning.Load().AckReplicas },
 		StallTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:       p.requestLogger, Tracer: p.opts.Tracer,

@@ -33,6 +33,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/mover"
 	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/peer/pins/readback"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/publicnet"
 	"github.com/underlay/underlay/peer/shared/files"
@@ -76,6 +77,7 @@ type Peer struct {
 	downloads  *downloads.Coordinator
 	prefetcher *prefetch.Prefetcher
 	holdings   *holdings.Holdings
+	reads      *readback.Reads
 	pinset     *pins.Pinset
 	mover      *mover.Mover
 	members    *members.Membership

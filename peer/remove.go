@@ -21,10 +21,11 @@ import (
 // list before it reads the other peers' lists. If two members are removed concurrently, at least
 // one check thus sees both removals, and relies on the copies of neither member.
 type removals struct {
-	running  *link.Method[struct{}, []peer.ID]
-	listCold *link.Method[struct{}, struct{}]
-	hasFiles *link.Method[struct{}, bool]
-	withdraw *link.Method[struct{}, time.Duration]
+	running      *link.Method[struct{}, []peer.ID]
+	listCold     *link.Method[struct{}, struct{}]
+	hasFiles     *link.Method[struct{}, bool]
+	awaitingRead *link.Method[struct{}, int]
+	withdraw     *link.Method[struct{}, time.Duration]
 
 	mu  sync.Mutex
 	ids []peer.ID
@@ -53,6 +54,8 @@ func (p *Peer) openRemovals(context.Context) error {
 			}
 			return p.files.IsComplete(ctx)
 		})
+	r.awaitingRead = link.NewMethod(p, "/node/read/awaited", time.Minute,
+		func(ctx context.Context, _ struct{}) (int, error) { return p.reconciler.AwaitingRead(ctx) })
 	r.withdraw = link.NewMethod(p, "/node/withdraw", link.CallTimeout, p.withdraw)
 	return nil
 }
@@ -119,8 +122,8 @@ func (r *removals) announce(id peer.ID) (done func()) {
 }
 
 // PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own. Unless
-// force is set, it refuses to remove a connected member that has the last copy of a pin or of the
-// files. Unless force is set, it also gives load balancers time to stop using a draining member.
+// force is set, it refuses to remove a member that may have the last copy of a pin or of the
+// files, and gives load balancers time to stop using a draining member.
 func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	p := a.peer
 	defer p.removals.announce(id)()
@@ -128,15 +131,24 @@ func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
-	if !force && p.consensus.RaftConfig.IsMember(id) && p.members.Contacts.Connected(id) {
-		if err := p.awaitWithdrawal(ctx, id); err != nil {
-			return err
-		}
-		if err := p.checkRemovable(ctx, id); err != nil {
+	if !force && p.consensus.RaftConfig.IsMember(id) {
+		if err := p.prepareRemoval(ctx, id); err != nil {
 			return err
 		}
 	}
 	return p.members.RemoveMember(ctx, id)
+}
+
+// prepareRemoval returns nil when a member can be removed without a loss.
+func (p *Peer) prepareRemoval(ctx context.Context, id peer.ID) error {
+	if p.members.Contacts.Connected(id) {
+		if err := p.awaitWithdrawal(ctx, id); err != nil {
+			return err
+		}
+	} else if stores, err := p.Stores(ctx); err != nil || !slices.Contains(stores, id) {
+		return err // a stopped edge holds nothing
+	}
+	return p.checkRemovable(ctx, id)
 }
 
 // checkRemovable returns nil if the other members have all the content of a member.
@@ -170,12 +182,24 @@ func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
 		return refuseRemoval("cannot tell whether %s has the last copy of a pin: %w; try again",
 			name, err)
 	}
+	runs := id == p.ID() || p.members.Contacts.Alive(id)
+	if last.Count > 0 && !runs {
+		return refuseRemoval("%s is down, and may have the last copy of %s that no running peer has, "+
+			"such as %s; start it, or unpin those that nobody has", name, human.Plural(last.Count, "pin"),
+			last.Example)
+	}
 	if last.Count > 0 {
 		return refuseRemoval("no other peer has confirmed a copy of %s on %s, such as %s; wait until "+
 			"their other holders have them, or pin them with more copies",
 			human.Plural(last.Count, "pin"), name, last.Example)
 	}
-	return p.checkFilesElsewhere(ctx, name, leaving)
+	sole, err := p.checkFilesElsewhere(ctx, name, leaving)
+	if err != nil || !runs || len(p.members.Contacts.SickVolumes(id)) > 0 {
+		return err // a stopped or sick member could repair no other copy
+	}
+	sole = append(sole, last.Sole...)
+	slices.Sort(sole)
+	return p.awaitReads(ctx, id, name, slices.Compact(sole))
 }
 
 // listColdOfOthers makes the members that stay look for their cold packs. It skips those that have
@@ -195,19 +219,27 @@ func (p *Peer) listColdOfOthers(ctx context.Context, members []link.Reply[[]peer
 	})...)
 }
 
-// checkFilesElsewhere returns nil if a member that stays has the cluster's files.
-func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []peer.ID) error {
+// checkFilesElsewhere fails unless a member that stays has the cluster's files. It returns that
+// member, if there is only one.
+func (p *Peer) checkFilesElsewhere(ctx context.Context, name string,
+	leaving []peer.ID) (sole []peer.ID, err error) {
 	replies, err := callAll(ctx, p, p.removals.hasFiles, struct{}{})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, reply := range replies {
 		if reply.Value && !slices.Contains(leaving, reply.ID) {
-			return nil
+			if sole != nil {
+				return nil, nil
+			}
+			sole = []peer.ID{reply.ID}
 		}
 	}
-	return refuseRemoval("no peer besides %s has confirmed a copy of the cluster's files; wait until "+
-		"another one has fetched them", name)
+	if sole == nil {
+		err = refuseRemoval("no peer besides %s has confirmed a copy of the cluster's files; wait until "+
+			"another one has fetched them", name)
+	}
+	return sole, err
 }
 
 // ForceAdvice is the last part of the error message when a removal is refused, but force=true would

@@ -48,12 +48,13 @@ CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|SandboxInABrowser|CIDProfile
 # Cluster tests with attacks, or with one fault after another.
 FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders|DamagedDisk)$$
 FAULTS := $(FAULTS)|^Test(HolderGoesInTheMiddle|LostCopyDoesNotCount|MirrorRenewalKeepsTwoCopies|MachinesThatEnd)$$
+FAULTS := $(FAULTS)|^TestLastHolderReadsItsCopy$$
 FAULTS := $(FAULTS)|^TestOneLineForOneFailure$$|^TestLoseEveryMachine$$/^directory
 # Cluster tests with thousands of pins or appends. In BURSTS, nobody has the content of those pins.
 BURSTS := ^Test(ReplacedDiskBeside)?UnavailablePins$$
 LARGE := $(BURSTS)|^Test(CollectionDuringRestore|SmallJobsDoNotGrowWithThePins|AppendsToALongLog)$$
 # Cluster tests with the previous release, apart from the rolling upgrade.
-TWO_RELEASES := ^Test(NewMixedCluster|JoinFromASnapshotOfThePreviousRelease|MirrorGrowsAcrossReleases|ColdPacksSurviveARollback|OwnCIDsIgnoreImportSettings)$$
+TWO_RELEASES := ^Test(NewMixedCluster|JoinFromASnapshotOfThePreviousRelease|MirrorGrowsAcrossReleases|ColdPacksSurviveARollback|OwnCIDsIgnoreImportSettings|LastHolderOfThePreviousRelease)$$
 # The test in a browser and the shape of TestWeek that make test-all has. make test-more has the other shapes, and all
 # tests in a browser.
 FIRST_BROWSER := ^TestPages$$/^add$$

@@ -10,8 +10,8 @@ import (
 )
 
 // removeMember removes a peer from the cluster. If the peer is reachable and has pins that others
-// can take over, removeMember begins a drain instead. The REST API refuses to remove a reachable
-// member with the last copy of a pin.
+// can take over, removeMember begins a drain instead. The REST API refuses to remove a member
+// that may have the last copy of a pin.
 func removeMember(c *call) error {
 	p, member := c.cluster.Peer(c.form.Get("id"))
 	switch {

@@ -1,7 +1,6 @@
 package itest
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -50,14 +49,7 @@ func (cl *commandLine) seesRepair(c *Cluster, p *Peer) {
 	content := testkit.Noise(77, 5000)
 	cid := c.add(p, content, "cid-version=1")
 	Eventually(cl.t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
-	packs, _ := filepath.Glob(filepath.Join(p.dir, "data", "ipfs", "packs", "*.car"))
-	for _, pack := range packs {
-		raw, err := os.ReadFile(pack)
-		if at := bytes.Index(raw, content); at >= 0 {
-			err = flipBit(pack, int64(at), 1)
-		}
-		c.must(nil, err)
-	}
+	c.rot(p, content)
 	cl.expect(0, "1, 1 repaired", "verify", "--repair", p.Name)
 	Eventually(cl.t, time.Minute, func() error {
 		return contains(cl.must("status"), "has repaired 1 damaged block")

@@ -182,8 +182,8 @@ func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 	}
 }
 
-// A running member with the last copy of a pin is removed only by force, also when two removals
-// rely on each other's copies. Its pins get other holders, although repin_after is off.
+// A member with the last copy of a pin is removed only by force, also when it is stopped, or two
+// removals rely on each other's copies. Its pins get other holders, although repin_after is off.
 func TestRemovalSparesTheLastCopy(t *testing.T) {
 	t.Parallel()
 	c := startTwoCopies(t, "0s")
@@ -193,6 +193,7 @@ func TestRemovalSparesTheLastCopy(t *testing.T) {
 		!strings.Contains(err.Error(), single) {
 		t.Fatalf("the removal of the only holder: %v, want a 409 that names its pin", err)
 	}
+	c.refusesStoppedHolder(asked, c.Peers[2], single)
 
 	double := c.addOn(testkit.Noise(4403, 2<<20), pair...)
 	limitStorage(t, "1MB", c.Peers[:3]...) // nobody can make a third copy

@@ -27,7 +27,7 @@ func TestSlips(t *testing.T) {
 	s := slips{site: startSite(t, 3, newDirectory(t))}
 	s.operator = s.Others(s.Leader())[0]
 	s.admin, s.shop = s.user(s.operator), newClaimant(t, s.operator, "shop")
-	s.admin.expect(0, "underlay verify --repair", "copies", "1")
+	s.admin.expect(0, "content is lost with the disk", "copies", "1")
 	s.admin.must("copies", "2")
 	s.repeatOwnUnpins()
 	s.undoMassUnpin()

@@ -18,9 +18,6 @@ type copiesResult struct {
 	Default bool `json:"default,omitempty"`
 }
 
-const verifyAdvice = `run "underlay verify --repair", because the copy that stays may have ` +
-	"damage that only another copy can repair"
-
 func copiesCommand(g *cli.Globals) *cobra.Command {
 	var bucket, name string
 	var changes bool
@@ -30,8 +27,8 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 		Long: "Show or change the number of peers that hold each pin, object and published name, " +
 			"unless it has its own. --bucket and --name give one its own number, and \"default\" takes " +
 			"that away. Existing content follows in the background, and a copy is removed only when " +
-			"enough others are confirmed. \"underlay status\" has the progress.\n\nBefore you go down " +
-			"to one copy, " + verifyAdvice + ".",
+			"enough others are confirmed. A single remaining copy is read first. " +
+			"\"underlay status\" has the progress.",
 		Example: "  underlay copies\n  underlay copies 2\n  underlay copies 3 --bucket photos\n" +
 			"  underlay copies default --name my-site",
 		PreRun: func(_ *cobra.Command, args []string) { changes = len(args) > 0 },
@@ -42,9 +39,6 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 	return g.WithSession(cmd, &changes,
 		func(ctx context.Context, s *cli.Session, args []string) error {
 			wanted, err := parseCopiesArgument(args)
-			if wanted != nil && wanted.Max == 1 {
-				s.Note("before the other copies are gone, %s", verifyAdvice)
-			}
 			switch {
 			case err != nil:
 				return err

@@ -152,9 +152,25 @@ func (d *drainOutage) check(s *cli.Session, p api.PeerOverview, drain api.Drain)
 	return nil
 }
 
+// removeWhenRead removes a member, and waits while the last holders read their copies.
+func removeWhenRead(ctx context.Context, s *cli.Session, id string) error {
+	noted := false
+	return cli.Follow(ctx, cli.SlowPoll, func() (bool, error) {
+		err := s.API.RemovePeer(ctx, id)
+		if client.CodeOf(err) != api.CodeInProgress {
+			return true, err
+		}
+		if !noted {
+			s.Note("waiting until the last holders have read their copies")
+		}
+		noted = true
+		return false, nil
+	})
+}
+
 // removeDrained drains a member as far as possible, and removes it. A member that is down or cannot
 // be drained is removed at once. A sick one is drained, because its copies may be readable. The API
-// refuses to remove a reachable member that has the last copy of a pin.
+// refuses to remove a member that may have the last copy of a pin.
 func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 	o, err := s.API.Overview(ctx)
 	if err != nil {
@@ -162,8 +178,9 @@ func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 	}
 	p, member := o.Peer(id)
 	if !member || !p.Answers() && len(p.Sick) == 0 {
-		if p.Counts != nil && p.Counts.Last > 0 {
-			s.Note("%s is down, and may have the last copy of %s; keep its disk, if it still exists",
+		if p.Counts != nil && p.Counts.Last > 0 { // a peer of the previous release would not refuse
+			return fmt.Errorf("%s is down, and may have the last copy of %s, see \"underlay pin ls "+
+				"--missing-copies\"; start it, or use --force to remove it anyway",
 				cli.Printable(p.Label()), human.Plural(p.Counts.Last, "pin"))
 		}
 		return s.API.RemovePeer(ctx, id)
@@ -172,7 +189,7 @@ func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 	err = s.API.Drain(ctx, id)
 	if refusal, ok := errors.AsType[*client.Error](err); ok &&
 		(refusal.Status == http.StatusNotFound || refusal.Status == http.StatusConflict) {
-		return s.API.RemovePeer(ctx, id)
+		return removeWhenRead(ctx, s, id)
 	}
 	if err != nil {
 		return err
@@ -183,7 +200,7 @@ func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 		return fmt.Errorf("it is not drained yet: %w; look for peers that are down or full in "+
 			"\"underlay status\"; --force removes it anyway, with any last copies", err)
 	}
-	if err := s.API.RemovePeer(ctx, id); err != nil {
+	if err := removeWhenRead(ctx, s, id); err != nil {
 		if !wasDraining {
 			return errors.Join(err, s.API.CancelDrain(ctx, id))
 		}

@@ -158,8 +158,8 @@ func peersRemoveCommand(g *cli.Globals) *cobra.Command {
 		Long: "Remove a member from the cluster. A running member is drained first, so that no pin " +
 			"lacks a copy at any time. It then fails its health checks for its drain_delay. After " +
 			"its removal it serves nothing, and waits until you stop it or " +
-			"\"underlay peers add\" readmits it. A member that is down is removed at once, even if it " +
-			"has last copies. Its pins get new holders afterwards.",
+			"\"underlay peers add\" readmits it. A member that is down is removed at once, unless it " +
+			"may have the last copy of a pin. Its pins get new holders afterwards.",
 		ValidArgsFunction: cli.FirstArgOnly(g.Completion(completePeers)),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove it at once, even if content is lost with it")

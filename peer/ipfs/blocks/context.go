@@ -23,7 +23,7 @@ type callOptions struct {
 
 	hasCodec, ifUnused, offered                  bool
 	cacheOnly, reader, noWait, overshoot, copies bool
-	localOnly, cacheCold, identified             bool
+	localOnly, cacheCold, identified, fromPlace  bool
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
@@ -81,6 +81,11 @@ func AsCopies(ctx context.Context) context.Context {
 // WithoutCold marks reads that fail at once with packs.ErrCold if they need the cold place.
 func WithoutCold(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.localOnly = true })
+}
+
+// FromPlace marks reads that ignore the cached copy of a cold block, which would hide its damage.
+func FromPlace(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.fromPlace = true })
 }
 
 // blockOf returns a block that is put with ctx.

@@ -99,7 +99,7 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	o := optionsOf(ctx)
 	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
 		return s.Read(ctx, hash, packs.ReadOptions{Class: class, Buffer: o.buffer,
-			LocalOnly: o.localOnly, CacheCold: o.cacheCold})
+			LocalOnly: o.localOnly, CacheCold: o.cacheCold, FromPlace: o.fromPlace})
 	}
 	data, err := readFromTiers(s, hash, func() ([]byte, error) { return readInClass(ctx, hash, get) },
 		s.migration.Get, s.Adopted.get)

@@ -23,10 +23,12 @@ func (s *Store) readCold(ctx context.Context, f packEntry, o ReadOptions) ([]byt
 	if f.at.damaged || state.absent || state.object == nil {
 		return nil, ErrNotFound
 	}
-	if data, ok := s.readCopy(o.Buffer, f); ok {
-		s.cold.reads.Add(1)
-		s.cold.cacheHits.Add(1)
-		return data, nil
+	if !o.FromPlace {
+		if data, ok := s.readCopy(o.Buffer, f); ok {
+			s.cold.reads.Add(1)
+			s.cold.cacheHits.Add(1)
+			return data, nil
+		}
 	}
 	if o.LocalOnly {
 		return nil, ErrCold

@@ -228,6 +228,9 @@ func TestVisitorsBlocksEnterTheCache(t *testing.T) {
 	}
 	visitor := ReadOptions{Class: Cached, CacheCold: true}
 	got := []int64{read(ReadOptions{Class: Cached}), read(visitor), read(visitor)}
+	if gets := read(ReadOptions{Class: Cached, FromPlace: true}); gets != 8 {
+		t.Errorf("a check of the copies in the place takes %d requests, want 8", gets)
+	}
 	endPack(t, d.Store)
 	_, err := d.Evict(t.Context(), math.MaxInt64)
 	testkit.Must(t, err)

@@ -33,6 +33,8 @@ type ReadOptions struct {
 	LocalOnly bool
 	// CacheCold keeps a copy of a cold block in the cache, if there is space.
 	CacheCold bool
+	// FromPlace ignores such a copy.
+	FromPlace bool
 }
 
 // Read is Get with options. If the place fails, the error is ErrCannotRead.

@@ -19,7 +19,7 @@ const confirmTimeout = time.Second
 // Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
 // index. This peer may then remove its own copy. A failing or slow holder does not count. A pin
 // that is replicated to every peer needs AckReplicas copies; only an edge removes its copy of such
-// a pin.
+// a pin. A single copy counts only after its holder has read it, which may take long.
 func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 	holders, err := h.Holders(ctx, pin)
 	if err != nil {
@@ -39,8 +39,18 @@ func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint
 		return false
 	}
 	req := reconcile.AwaitRequest{Cid: pin.Cid, Index: index, Timeout: confirmTimeout}
+	return need == 1 && len(others) > 1 && h.confirm(ctx, req, others, 2) ||
+		h.confirm(ctx, req, others, need)
+}
+
+// confirm reports whether enough of the members hold a pin.
+func (h *Holdings) confirm(ctx context.Context, req reconcile.AwaitRequest, others []peer.ID,
+	need int) bool {
 	holds := func(ctx context.Context, id peer.ID) error {
 		reply, err := h.Await(ctx, id, req)
+		if err == nil && reply.Held && need == 1 {
+			reply.Held, err = h.o.ReadBack(ctx, id, req.Cid)
+		}
 		if err == nil && !reply.Held {
 			return errNoCopy
 		}

@@ -65,6 +65,8 @@ type Options struct {
 	Disks *disk.Watch
 	// WithoutEdges removes the edges from a list of peers. If it is nil, there are no edges.
 	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)
+	// ReadBack is readback.Reads.Pin.
+	ReadBack func(context.Context, peer.ID, clusterapi.Cid) (intact bool, err error)
 	// AckReplicas is the number of copies that a write waits for.
 	AckReplicas func() int
 	// StallTimeout is how long a holder may make no progress before a wait for it fails.

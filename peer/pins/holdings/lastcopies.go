@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,6 +19,8 @@ import (
 type LastCopies struct {
 	Count   int
 	Example clusterapi.Cid
+	// Sole lists the members that have the only other copy of one of its pins.
+	Sole []peer.ID
 }
 
 // LastCopies finds the pins of which the member id may have the only copy, because no other member
@@ -25,14 +28,29 @@ type LastCopies struct {
 func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 	leaving []peer.ID) (LastCopies, error) {
 	ignored := append(clusterapi.PeersToStrings(leaving), id.String())
+	runs := id == h.o.Host.ID() || h.o.Alive(id)
 	var found LastCopies
-	err := h.StatusAll(ctx, clusterapi.TrackerStatusUndefined, func(s pinstatus.Status) error {
+	sole := make(map[string]bool)
+	err := h.StatusAll(ctx, clusterapi.TrackerStatusUndefined, func(s pinstatus.Status) (err error) {
+		var others []string
 		for member, info := range s.PeerMap {
-			if info.Status == clusterapi.TrackerStatusPinned && !slices.Contains(ignored, member) {
+			if info.Status == clusterapi.TrackerStatusSharded {
 				return nil
 			}
+			if info.Status == clusterapi.TrackerStatusPinned && !slices.Contains(ignored, member) {
+				others = append(others, member)
+			}
 		}
-		last, err := h.mayHave(ctx, id, s)
+		if len(others) == 1 && s.PeerMap[id.String()].Status != clusterapi.TrackerStatusRemote {
+			sole[others[0]] = true
+		}
+		if len(others) > 0 {
+			return nil
+		}
+		last := true // a stopped member may have a surplus copy, even if it is no holder
+		if runs {
+			last, err = h.mayHave(ctx, id, s)
+		}
 		if err != nil {
 			return fmt.Errorf("ask for its copy of %s: %w", s.Cid, err)
 		}
@@ -42,6 +60,7 @@ func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 		}
 		return nil
 	})
+	found.Sole = clusterapi.StringsToPeers(slices.Collect(maps.Keys(sole)))
 	return found, err
 }
 

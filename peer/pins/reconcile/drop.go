@@ -131,7 +131,8 @@ func (r *Reconciler) dropUnwanted(ctx context.Context, c cid.Cid) error {
 func (r *Reconciler) dropSurplus(ctx context.Context) error {
 	var workers errgroup.Group
 	workers.SetLimit(surplusWorkers)
-	deadline := time.Now().Add(dropTimeout)
+	asking, cancel := context.WithTimeout(ctx, dropTimeout)
+	defer cancel()
 	for _, c := range r.surplus.list() {
 		workers.Go(func() error {
 			pin, _, err := r.wanted(ctx, c)
@@ -140,11 +141,34 @@ func (r *Reconciler) dropSurplus(ctx context.Context) error {
 				return err
 			case !r.heldElsewhere(pin):
 				return r.dropUnwanted(ctx, c)
-			case time.Now().After(deadline):
+			case asking.Err() != nil:
 				return nil
 			}
-			return r.dropIfConfirmed(ctx, c)
+			return r.dropIfConfirmed(ctx, asking, c)
 		})
 	}
 	return workers.Wait()
+}
+
+// AwaitingRead tries to give up the surplus copies. It then counts the complete ones that stay
+// until a single holder has read its copy.
+func (r *Reconciler) AwaitingRead(ctx context.Context) (n int, err error) {
+	before := r.surplus.list()
+	if err := r.dropSurplus(ctx); err != nil {
+		return 0, err
+	}
+	for _, c := range before {
+		pin, _, err := r.wanted(ctx, c)
+		whole := false
+		if err == nil && pin.ReplicationFactorMin == 1 && r.heldElsewhere(pin) {
+			whole, err = r.isPinned(ctx, c)
+		}
+		if err != nil {
+			return 0, err
+		}
+		if whole {
+			n++
+		}
+	}
+	return n, nil
 }

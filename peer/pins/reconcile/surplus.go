@@ -157,7 +157,7 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 			ctx, own := start() // shows if this worker hangs
 			defer own.Stop()
 			own.Begin()
-			err := r.dropIfConfirmed(ctx, c)
+			err := r.dropIfConfirmed(ctx, ctx, c)
 			results.Begin()
 			results.Fail(err)
 			results.End()
@@ -176,12 +176,14 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 //
 // The confirmations are valid for one revision of the pin. A later revision may make this peer a
 // holder again, and another peer may then drop its copy because of this one.
-func (r *Reconciler) dropIfConfirmed(ctx context.Context, c cid.Cid) error {
+//
+// The end of asking ends only the wait for the holders.
+func (r *Reconciler) dropIfConfirmed(ctx, asking context.Context, c cid.Cid) error {
 	before, err := r.feed.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return fmt.Errorf("read pin %s: %w", c, err)
 	}
-	if !r.heldElsewhere(before.Pin) || !r.confirmed(ctx, before.Pin, before.Revision) {
+	if !r.heldElsewhere(before.Pin) || !r.confirmed(asking, before.Pin, before.Revision) {
 		return nil
 	}
 	defer r.pins.Lock(c)()
