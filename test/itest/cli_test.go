@@ -216,18 +216,23 @@ func (cl *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
 		cl.must("pin", "add", "--name=my site", v0)
 		cl.must("pin", "add", "my site") // keeps the name
 		cl.must("ls", form)
-		for _, command := range [][]string{{"status"}, {"pin", "ls"}, {"pin", "recover"}, {"pin", "rm"}} {
+		for _, command := range [][]string{{"status"}, {"pin", "ls"}, {"pin", "recover"}} {
 			if got := cl.must(append(command, "-q", form)...); !strings.HasPrefix(got, v0) {
 				t.Errorf("%v %s: got %q, want %s", command, form, got, v0)
 			}
 		}
 	}
+	cl.must("pin", "rm", "my site")
 	cl.must("pin", "add", "--name=twice", v0, v1.String())
 	if got := cl.run("", "pin", "rm", "twice"); got.code != 2 || !strings.Contains(got.stderr, v0) {
 		t.Errorf("pin rm of a name with two pins: %+v", got)
 	}
 	cl.must("pin", "rm", "--wait", "--timeout=30s", v0)
 	cl.run(v0+"\n", "pin", "rm", "-") // repeats the request
+	if got := cl.run("", "pin", "rm", v0); got.code != 3 ||
+		!strings.Contains(got.stderr, v1.String()) {
+		t.Errorf("a repeated pin rm: %+v", got)
+	}
 	if got := cl.must("pin", "ls", "-q", "twice"); got != v1.String()+"\n" {
 		t.Errorf("after pin rm of version 0: got %q, want the pin of version 1", got)
 	}

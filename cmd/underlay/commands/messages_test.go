@@ -31,21 +31,23 @@ func TestAccountsAreShownByName(t *testing.T) {
 	}
 }
 
-// pin rm says so when it removes the pin of the CID's other version.
+// A repeated pin rm must not remove the pin of the CID's other version, and names it instead.
 func TestUnpinOfOtherVersion(t *testing.T) {
 	const (
 		v0 = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 		v1 = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 	)
-	for given, wantNote := range map[string]bool{v0: true, v1: false} {
+	for given, want := range map[string]int{v0: cli.ExitNotFound, v1: 0} {
 		stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodDelete && r.URL.Path != "/pins/"+v1 {
 				w.WriteHeader(http.StatusNotFound)
+				fmt.Fprint(w, `{"code":404,"message":"not pinned"}`)
+				return
 			}
 			fmt.Fprintf(w, `{"cid":%q}`, v1)
 		}, "pin", "rm", given)
-		noted := strings.Contains(stderr, v0) && strings.Contains(stderr, v1)
-		if code != 0 || stdout != "unpinned "+v1+"\n" || noted != wantNote {
+		if code != want || (stdout == "unpinned "+v1+"\n") != (want == 0) ||
+			strings.Contains(stderr, "pin rm "+v1) != (want != 0) {
 			t.Errorf("%s: exit code %d, %q, %q", given, code, stdout, stderr)
 		}
 	}

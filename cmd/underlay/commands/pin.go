@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 func pinCommand(g *cli.Globals) *cobra.Command {
@@ -51,7 +52,8 @@ func showAs(s *cli.Session, state string) func(clusterapi.Pin) error {
 // unpinFunc removes claims on a CID or a path.
 type unpinFunc func(ctx context.Context, target string) (clusterapi.Pin, error)
 
-// unpinEach removes the pin of each argument, in either CID version, and returns the CIDs.
+// unpinEach removes the pin of each argument, and returns the CIDs. It leaves the pin of the other
+// CID version, because a second run would otherwise remove a second pin.
 func unpinEach(ctx context.Context, s *cli.Session, args []string,
 	unpin unpinFunc) ([]string, error) {
 	s.Unpins = true
@@ -61,9 +63,11 @@ func unpinEach(ctx context.Context, s *cli.Session, args []string,
 	return changeEach(args, showAs(s, "unpinned"), func(target string) (clusterapi.Pin, error) {
 		pin, err := unpin(ctx, target)
 		if cli.IsStatus(err, http.StatusNotFound) {
-			if other, absent := s.API.Allocation(ctx, target); absent == nil {
-				s.Note("%s is not pinned; removing the pin of its other CID version, %s", target, other.Cid)
-				return unpin(ctx, other.Cid.String())
+			given, _ := parse.CID(target) // a path equals no CID
+			other, absent := s.API.Allocation(ctx, target)
+			if absent == nil && !other.Cid.Cid.Equals(given) {
+				err = fmt.Errorf("%w; its other CID version is pinned, and \"underlay pin rm %s\" "+
+					"removes that", err, other.Cid)
 			}
 		}
 		return pin, err
@@ -77,8 +81,8 @@ func unpinEachForAll(ctx context.Context, s *cli.Session, args []string) ([]stri
 	for _, cid := range cids {
 		switch left, absent := s.API.Allocation(ctx, cid); {
 		case absent == nil:
-			err = errors.Join(err, fmt.Errorf("%s is still pinned; repeat the command to remove that "+
-				"pin, or to learn what needs it", left.Cid))
+			err = errors.Join(err, fmt.Errorf("%s is still pinned; repeat the command with that CID to "+
+				"remove its pin, or to learn what needs it", left.Cid))
 		case !cli.IsStatus(absent, http.StatusNotFound):
 			err = errors.Join(err, fmt.Errorf("check that the pin of %s is gone: %w", cid, absent))
 		}
@@ -86,8 +90,7 @@ func unpinEachForAll(ctx context.Context, s *cli.Session, args []string) ([]stri
 	return cids, err
 }
 
-// unpinEachOwn removes the caller's claim on each argument, and returns the CIDs. It does not try
-// the other CID version, because a second run would then remove a second pin.
+// unpinEachOwn removes the caller's claim on each argument, and returns the CIDs.
 func unpinEachOwn(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
 	s.Unpins = true
 	if err := s.ResolveCIDs(ctx, args); err != nil {
