@@ -54,7 +54,7 @@ func (s *Sites) Check(ctx context.Context, address string,
 	warnings := s.publicName(after).Warnings
 	if v.Preview { // visitors keep the current version
 		for i := range warnings {
-			warnings[i].Breaks = false
+			warnings[i].Breaks = warnings[i].Kind == api.WarnUnprotected // a preview is public too
 		}
 		return warnings, nil
 	}

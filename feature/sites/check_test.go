@@ -72,6 +72,8 @@ func TestCheckOfContent(t *testing.T) {
 		"too many rules": {files: siteFiles{"_redirects": strings.Repeat("#", website.MaxSize+1)},
 			want: "unreadable_rules!"},
 		"a password": {files: siteFiles{"_headers": "/*\n  Basic-Auth: a:b"}, want: "unprotected!"},
+		"a preview with a password": {files: siteFiles{"_headers": "/*\n  Basic-Auth: a:b"},
+			request: api.NameRequest{Preview: true}, want: "unprotected!"},
 		"a role": {files: siteFiles{"_redirects": "/staff/* 200! Language=fr Role=staff"},
 			want: "unprotected!"},
 		"a role after many mistakes": {want: strings.Repeat(" ", 19) + "unprotected!",

@@ -21,7 +21,8 @@ var errNeedsYes = errors.New("nothing was published, because this looks like the
 	"failed build; to publish it anyway, add --yes")
 
 // confirm asks the user on a terminal before publishing a version that may break the website.
-// Without a terminal it refuses a version without files or without its home page.
+// Without a terminal it refuses a version without files, without its home page, or without the
+// protection that its rules ask for.
 func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
 	warnings []api.Warning) error {
 	if o.yes || !slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Breaks }) {
@@ -31,12 +32,25 @@ func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
 		fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")
 		return cli.ReadYes(ctx, in)
 	}
-	if slices.ContainsFunc(warnings, func(w api.Warning) bool {
-		return w.Kind == api.WarnEmpty || w.Kind == api.WarnNoHomePage
-	}) {
-		return errNeedsYes
+	for _, w := range warnings {
+		switch w.Kind {
+		case api.WarnEmpty, api.WarnNoHomePage:
+			return errNeedsYes
+		case api.WarnUnprotected:
+			return errors.New("nothing was published, because everybody could read the protected " +
+				"files; to publish them anyway, add --yes")
+		}
 	}
 	return nil
+}
+
+// refuseTakenDown refuses a version that would bring back a name that is down.
+func (o *publishOptions) refuseTakenDown(n api.Name) error {
+	if n.Gone == nil || o.yes || o.preview {
+		return nil
+	}
+	return fmt.Errorf("nothing was published, because %s was taken down; its owner can bring it "+
+		"back with this version by adding --yes", n.Label)
 }
 
 // refuseEmpty refuses a folder without files before its upload, unless confirm can ask the user. It

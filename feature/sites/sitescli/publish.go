@@ -61,7 +61,7 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 	flags.StringVar(&o.profile, api.ParamCIDProfile, "", "give this version the CIDs of this "+
 		"`profile`: "+api.CIDProfile2025+" or "+api.CIDProfile2015)
 	flags.BoolVarP(&o.yes, "yes", "y", false, "publish even an empty version, or one that may "+
-		"break the website")
+		"break the website, expose protected files or end a takedown")
 	cli.SetMainFlags(cmd, "", "name", "spa", "preview")
 	return g.WriteCommand(cmd, o.run)
 }
@@ -125,7 +125,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	if o.flags.Changed("spa") && o.spa != existing.SPA {
 		change.SPA = &o.spa
 	}
-	if err := checkPreview(existing, change); err != nil {
+	if err := cmp.Or(checkPreview(existing, change), o.refuseTakenDown(existing)); err != nil {
 		return err
 	}
 	change.Uploaded = change.Cid == ""
