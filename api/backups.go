@@ -120,6 +120,10 @@ const (
 	JobStopped = "stopped"
 )
 
+// ExposedBuckets begins the line of BackupJob.Warning that names the private buckets which a
+// restore makes public.
+const ExposedBuckets = "the restore makes these buckets public again"
+
 // BackupJob is a backup, a check, a prune or a restore. A cluster runs one at a time.
 type BackupJob struct {
 	ID        string    `json:"id"`

@@ -38,8 +38,8 @@ func (b *Backups) warnOfRisks(ctx context.Context, from []repository.Snapshot,
 	}
 	names, err := b.exposedBuckets(ctx, from, how)
 	if len(names) > 0 {
-		warn("the restore makes these buckets public again, although they have become private " +
-			"since: " + strings.Join(names, ", "))
+		warn(api.ExposedBuckets + ", although they have become private since: " +
+			strings.Join(names, ", "))
 	}
 	return err
 }

@@ -66,7 +66,9 @@ func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
 			s.t.Errorf("restore %s does not say %q: %+v", flags, want, out)
 		}
 	}
-	out := u.run("", "restore", "-q", "--wait", "--snapshot", public)
+	u.fails("restore --snapshot "+public, "nothing was restored", "--yes")
+	u.fails("restore --pins-only --snapshot "+public, "nothing was restored", "--yes")
+	out := u.run("", "restore", "-q", "--wait", "--yes", "--snapshot", public)
 	if out.code != 0 || strings.Count(out.stderr, "papers") != 1 {
 		s.t.Errorf("the restore says %+v", out)
 	}

@@ -232,6 +232,9 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	}
 	err := restore(ctx, s, how, func(ctx context.Context,
 		o client.RestoreOptions) (_ api.Restored, err error) {
+		if err := how.refuseExposure(s, last); err != nil {
+			return api.Restored{}, err
+		}
 		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
 		r.TakeOver = o.TakeOver
 		if last, err = runJob(ctx, s, r, printed); err != nil {

@@ -81,7 +81,8 @@ func (f *restoreFlags) addTo(cmd *cobra.Command) {
 		"replace the original cluster, which is gone for good, instead of beginning a trial")
 	flags.BoolVar(&f.PinsOnly, "pins-only", false, "restore only the pins")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "change nothing, and show what would be removed")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation of --force, or after a warning")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation, even if private buckets "+
+		"become public")
 	flags.StringVar(&f.Only.Name, "name", "", "restore only the published name with this `label`")
 	flags.StringVar(&f.Only.Bucket, "bucket", "", "restore only the bucket with this `name`")
 	flags.StringVar(&f.Only.Pin, "pin", "", "restore only the pin of this `CID`")
