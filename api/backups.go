@@ -107,6 +107,8 @@ type BackupRequest struct {
 	Only     RestorePart `json:"only,omitzero"`
 	// Unverified allows a snapshot that is stripped, forged, or authenticated with another secret.
 	Unverified bool `json:"unverified,omitempty"`
+	// AllowPublic allows a snapshot from before some buckets became private, which publishes them.
+	AllowPublic bool `json:"allow_public,omitempty"`
 	// Wait keeps the response open until the content has its minimum of copies. If it cannot get
 	// them, the response ends with a failed job that says why.
 	Wait bool `json:"wait,omitempty"`
@@ -119,10 +121,6 @@ const (
 	JobFailed  = "failed"
 	JobStopped = "stopped"
 )
-
-// ExposedBuckets begins the line of BackupJob.Warning that names the private buckets which a
-// restore makes public.
-const ExposedBuckets = "the restore makes these buckets public again"
 
 // BackupJob is a backup, a check, a prune or a restore. A cluster runs one at a time.
 type BackupJob struct {

@@ -864,6 +864,7 @@ paths:
                 pins_only: { type: boolean }
                 only: { type: object, description: "One of name, bucket and pin.", additionalProperties: { type: string } }
                 unverified: { type: boolean, description: "Lets a restore use a snapshot that is stripped, forged, or of another secret." }
+                allow_public: { type: boolean, description: Lets a restore publish buckets that have become private since the snapshot. }
                 wait: { type: boolean, description: "Makes a restore respond only when the content has its minimum of copies, or with a failed job if it cannot get them." }
       responses:
         "200":

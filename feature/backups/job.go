@@ -68,8 +68,9 @@ type jobRequest struct {
 	PinsOnly bool        `json:"pins_only,omitempty"`
 	Only     restorePart `json:"only,omitzero"`
 
-	Unverified bool `json:"unverified,omitempty"`
-	Purge      bool `json:"purge,omitempty"`
+	Unverified  bool `json:"unverified,omitempty"`
+	AllowPublic bool `json:"allow_public,omitempty"`
+	Purge       bool `json:"purge,omitempty"`
 }
 
 // restorePart is the stored form of api.RestorePart.
@@ -95,7 +96,8 @@ func newJob(ctx context.Context, r api.BackupRequest) *job {
 		Starter: authz.OwnerOf(ctx).Name,
 		jobRequest: jobRequest{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
 			DryRun: r.DryRun, IDPrefix: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
-			Only: restorePart(r.Only), Unverified: r.Unverified, Purge: r.Purge}}
+			Only: restorePart(r.Only), Unverified: r.Unverified, AllowPublic: r.AllowPublic,
+			Purge: r.Purge}}
 	if a := authz.ActionOf(ctx); a != nil {
 		j.Source = a.Source
 	}

@@ -102,7 +102,7 @@ func (b *Backups) streamJob(w http.ResponseWriter, r *http.Request, body api.Bac
 			}
 			return emit(planned)
 		}
-		if err := b.checkTrialSupported(ctx, *j); err != nil {
+		if err := b.checkBeforeFinish(ctx, *j); err != nil {
 			return err
 		}
 		id, err := b.startWhenFree(ctx, j, emit)

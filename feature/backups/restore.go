@@ -54,7 +54,7 @@ func (r *run) restoreOnce(ctx context.Context, repo *repository.Repository, j *j
 	how := r.restoreRequest(r.job.jobRequest, r.before, snapshot)
 	how.Resumed = j.Began
 	how.OnChecked = func(context.Context) error { return r.begin(ctx, snapshot) }
-	done, err := r.restoreState(j.asStarter(ctx), repo, all[chosen:], how,
+	done, err := r.restoreState(j.asStarter(ctx), repo, all[chosen:], how, j.AllowPublic,
 		func(line string) { r.warn("%s", line) })
 	if err != nil {
 		return err
@@ -147,7 +147,8 @@ func (b *Backups) restoreRequest(r jobRequest, l ledger,
 // restoreState downloads the state in the snapshot from[0], checks it, and restores it. The rest of
 // the slice are all later snapshots. Warnings are emitted before the first change.
 func (b *Backups) restoreState(ctx context.Context, repo *repository.Repository,
-	from []repository.Snapshot, how peer.RestoreRequest, warn func(string)) (api.Restored, error) {
+	from []repository.Snapshot, how peer.RestoreRequest, allowPublic bool,
+	warn func(string)) (api.Restored, error) {
 	snapshot := from[0]
 	// A trial has no mark yet, and must not record damage in the destination either.
 	state, err := repo.State(ctx, snapshot, !how.DryRun && (how.Own || how.TakeOver))
@@ -160,7 +161,12 @@ func (b *Backups) restoreState(ctx context.Context, repo *repository.Repository,
 	if how.Summary, err = backup.Read(state.Open(), backup.Visitor{}); err != nil {
 		return api.Restored{}, fmt.Errorf("read the state of snapshot %s: %w", snapshot.ID, err)
 	}
-	if err := b.warnOfRisks(ctx, from, how, warn); err != nil {
+	if !allowPublic && !how.Resumed {
+		if err := b.refuseExposure(ctx, from, how); err != nil {
+			return api.Restored{}, err
+		}
+	}
+	if err := b.warnOfRisks(snapshot, how, warn); err != nil {
 		return api.Restored{}, err
 	}
 	return b.peer.Restore(ctx, how)
@@ -192,7 +198,7 @@ func (b *Backups) plan(ctx context.Context, j *job) (api.BackupJob, error) {
 		return api.BackupJob{}, explain(seen.Place, err)
 	}
 	how := b.restoreRequest(j.jobRequest, now.ledger, all[chosen])
-	done, err := b.restoreState(ctx, repo, all[chosen:], how, j.warn)
+	done, err := b.restoreState(ctx, repo, all[chosen:], how, j.AllowPublic, j.warn)
 	j.State, j.Place, j.Snapshot = api.JobDone, seen.Place, &all[chosen].Summary
 	j.Peer, j.PeerName = b.peer.ID().String(), b.peer.Options().Name
 	j.Started, j.Updated = b.peer.Now().UTC(), b.peer.Now().UTC()

@@ -14,11 +14,11 @@ import (
 	"github.com/underlay/underlay/internal/folder"
 )
 
-// checkTrialSupported refuses a restore that would begin a trial before the upgrade is finished.
-// The restore has that check too, but a member of the previous release might run the job.
-func (b *Backups) checkTrialSupported(ctx context.Context, j job) error {
-	if j.Kind != api.JobRestore || j.TakeOver || j.partial() ||
-		capability.Finished(ctx, b.state, capability.Release09) {
+// checkBeforeFinish makes the checks of a restore before its job starts, while the upgrade is not
+// finished. A member of the previous release might run the job, and would neither begin a trial nor
+// protect private buckets.
+func (b *Backups) checkBeforeFinish(ctx context.Context, j job) error {
+	if j.Kind != api.JobRestore || capability.Finished(ctx, b.state, capability.Release09) {
 		return nil
 	}
 	j.DryRun = true

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -13,13 +14,12 @@ import (
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
-// warnOfRisks emits a warning for each risk of restoring the snapshot from[0]. The rest of the
-// slice are the later snapshots.
-func (b *Backups) warnOfRisks(ctx context.Context, from []repository.Snapshot,
-	how peer.RestoreRequest, warn func(string)) error {
-	s := from[0]
+// warnOfRisks emits a warning for each risk of restoring a snapshot.
+func (b *Backups) warnOfRisks(s repository.Snapshot, how peer.RestoreRequest,
+	warn func(string)) error {
 	if s.Authentication != api.Authentic {
 		admins, err := b.administrators(how)
 		if err != nil {
@@ -36,12 +36,22 @@ func (b *Backups) warnOfRisks(ctx context.Context, from []repository.Snapshot,
 		warn(fmt.Sprintf("snapshot %s has %s in an archive class of storage; thaw the destination, "+
 			"and the restore goes on by itself", s.ID, human.Plural(s.Archived, "file")))
 	}
+	return nil
+}
+
+// refuseExposure refuses to restore the snapshot from[0] if that puts private buckets on IPFS.
+func (b *Backups) refuseExposure(ctx context.Context, from []repository.Snapshot,
+	how peer.RestoreRequest) error {
 	names, err := b.exposedBuckets(ctx, from, how)
-	if len(names) > 0 {
-		warn(api.ExposedBuckets + ", although they have become private since: " +
-			strings.Join(names, ", "))
+	if err != nil || len(names) == 0 {
+		return err
 	}
-	return err
+	// The restore's own refusals come first, because the flag does not lift them.
+	how.DryRun = true
+	_, err = b.peer.Restore(ctx, how)
+	return cmp.Or(err, fault.Errorf(http.StatusConflict, "the restore would make these buckets "+
+		"public again, although they have become private since: %s; choose a later snapshot, or use "+
+		"--allow-public", strings.Join(names, ", ")))
 }
 
 // administrators returns a sentence that names the administrators that a restore brings back, or ""

@@ -30,7 +30,7 @@ func stripSnapshot(t *testing.T, file []byte) []byte {
 	return stripped
 }
 
-// A restore says what it would disclose before it acts: buckets that have become private since, and
+// A restore refuses to disclose buckets that have become private since. Before it acts, it names
 // the administrators in a snapshot that anybody may have edited.
 func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
 	e := newInventory(s)
@@ -56,22 +56,19 @@ func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
 	u.fails("backup check", last, "stripped")
 	u.fails("restore", last, "--unverified")
 	u.fails("restore --pins-only", last, "--unverified")
-	for flags, want := range map[string]string{
-		"--snapshot " + public:             "private since: empty, papers\n",
-		"--pins-only --snapshot " + public: "private since: empty, papers\n",
-		"--unverified":                     `token "mallory"`,
-	} {
-		out := u.run("", strings.Fields("restore --dry-run "+flags)...)
-		if out.code != 0 || !strings.Contains(out.stderr, want) {
-			s.t.Errorf("restore %s does not say %q: %+v", flags, want, out)
-		}
+	if out := u.run("", "restore", "--dry-run", "--unverified"); out.code != 0 ||
+		!strings.Contains(out.stderr, `token "mallory"`) {
+		s.t.Errorf("the dry run names no administrator: %+v", out)
 	}
-	u.fails("restore --snapshot "+public, "nothing was restored", "--yes")
-	u.fails("restore --pins-only --snapshot "+public, "nothing was restored", "--yes")
-	out := u.run("", "restore", "-q", "--wait", "--yes", "--snapshot", public)
-	if out.code != 0 || strings.Count(out.stderr, "papers") != 1 {
-		s.t.Errorf("the restore says %+v", out)
+	for _, flag := range []string{"--dry-run", "--yes", "--pins-only", "--take-over"} {
+		u.fails("restore "+flag+" --snapshot "+public, "private since: empty, papers;", "--allow-public")
 	}
+	j, err := s.client(p).RunBackupJob(s.t.Context(),
+		api.BackupRequest{Kind: api.JobRestore, Snapshot: public}, func(api.BackupJob) {})
+	if err != nil || j.State != api.JobFailed || !strings.Contains(j.Error, "--allow-public") {
+		s.t.Errorf("the restore through the REST API: %+v, %v", j, err)
+	}
+	u.must("restore", "--wait", "--allow-public", "--snapshot", public)
 }
 
 // A cluster from copied disks leaves the destination to the original, until it restores from there.

@@ -225,16 +225,12 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	r api.BackupRequest) error {
 	var last api.BackupJob
 	printed := make(map[string]bool)
-	// An older or unverified snapshot may cause warnings, such as that private buckets become public.
-	// A dry run shows them before the restore.
+	// An older or unverified snapshot may cause warnings. A dry run shows them before the restore.
 	if r.Snapshot != "" || r.Unverified {
 		how.warned = func() bool { return last.Warning != "" }
 	}
 	err := restore(ctx, s, how, func(ctx context.Context,
 		o client.RestoreOptions) (_ api.Restored, err error) {
-		if err := how.refuseExposure(s, last); err != nil {
-			return api.Restored{}, err
-		}
 		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
 		r.TakeOver = o.TakeOver
 		if last, err = runJob(ctx, s, r, printed); err != nil {

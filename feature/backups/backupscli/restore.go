@@ -50,6 +50,8 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 		"begins like this")
 	cmd.Flags().BoolVar(&r.Unverified, "unverified", false,
 		"restore a snapshot although its authentication is missing or fails")
+	cmd.Flags().BoolVar(&r.AllowPublic, "allow-public", false,
+		"restore a snapshot although it publishes buckets that have become private since")
 	cmd.Flags().BoolVar(&r.Wait, "wait", false,
 		"return when all content has its minimum of copies, or fail if it cannot get them")
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -66,9 +68,10 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 			}
 			r.BackupPlace = at
 			return restoreSnapshot(ctx, s, how, r)
-		case named || r.Wait || r.Unverified:
-			return cli.Usagef("--snapshot, --wait and --unverified need a destination, and %s is no "+
-				"directory here; end the name of a directory on a peer's machine with a slash", args[0])
+		case named || r.Wait || r.Unverified || r.AllowPublic:
+			return cli.Usagef("--snapshot, --wait, --unverified and --allow-public need a destination, "+
+				"and %s is no directory here; end the name of a directory on a peer's machine with a slash",
+				args[0])
 		}
 		return sendBackup(ctx, s, args[0], how)
 	})
@@ -81,8 +84,7 @@ func (f *restoreFlags) addTo(cmd *cobra.Command) {
 		"replace the original cluster, which is gone for good, instead of beginning a trial")
 	flags.BoolVar(&f.PinsOnly, "pins-only", false, "restore only the pins")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "change nothing, and show what would be removed")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation, even if private buckets "+
-		"become public")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation of --force, or after a warning")
 	flags.StringVar(&f.Only.Name, "name", "", "restore only the published name with this `label`")
 	flags.StringVar(&f.Only.Bucket, "bucket", "", "restore only the bucket with this `name`")
 	flags.StringVar(&f.Only.Pin, "pin", "", "restore only the pin of this `CID`")

@@ -2,7 +2,6 @@ package backupscli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -63,17 +62,6 @@ func confirmRestore(ctx context.Context, s *cli.Session, how restoreFlags, send 
 	}
 	fmt.Fprint(s.Stderr, "Restore? [y/N] ")
 	return cli.ReadYes(ctx, in)
-}
-
-// refuseExposure refuses a restore whose dry run has found private buckets that would become
-// public, unless the user has confirmed that on a terminal or with --yes.
-func (f restoreFlags) refuseExposure(s *cli.Session, dryRun api.BackupJob) error {
-	_, asked := s.Terminal()
-	if asked || f.yes || !strings.Contains(dryRun.Warning, api.ExposedBuckets) {
-		return nil
-	}
-	return errors.New("nothing was restored, because private buckets would become public; choose a " +
-		"later snapshot, or add --yes")
 }
 
 // planText lists the items that a restore would remove, replace or keep, with a line for each kind.
