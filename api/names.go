@@ -145,8 +145,11 @@ type NameRequest struct {
 	// changes and the status is 409.
 	Over string `json:"over,omitempty"`
 
-	// Cid publishes content as the current version. It creates the name if there is none, and restores
-	// one that was taken down.
+	// Force allows a version that ends a takedown, or has a warning of the kind WarnUnprotected. It is
+	// sent as the parameter force.
+	Force bool `json:"-"`
+
+	// Cid publishes content as the current version. It creates the name if there is none.
 	Cid  string `json:"cid,omitempty"`
 	File string `json:"file,omitempty"` // name of a single file, for downloads
 	// Uploaded says that the publisher has just added the content, pinned for at most an hour. The
@@ -184,7 +187,7 @@ type NameRequest struct {
 // and tokens with the scope publish:NAME may not make such a request.
 func (r NameRequest) NeedsOwner() bool {
 	return r != NameRequest{Over: r.Over, Cid: r.Cid, File: r.File, Uploaded: r.Uploaded,
-		Preview: r.Preview, Project: r.Project, Return: r.Return, SPA: r.SPA}
+		Preview: r.Preview, Project: r.Project, Return: r.Return, SPA: r.SPA, Force: r.Force}
 }
 
 // The values of Domain.State.

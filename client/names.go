@@ -21,7 +21,8 @@ func (c *Client) Name(ctx context.Context, address string) (api.Name, error) {
 // a CID creates the name if there is none.
 func (c *Client) ChangeName(ctx context.Context, address string,
 	change api.NameRequest) (api.Name, error) {
-	return call[api.Name](ctx, c, route("POST /names/{}", address).withBody(change))
+	return call[api.Name](ctx, c,
+		route("POST /names/{}", address).flag("force", change.Force).withBody(change))
 }
 
 // CheckName returns the warnings that ChangeName would give for a request with a CID, and changes

@@ -420,6 +420,8 @@ paths:
     post:
       operationId: changeName
       summary: Change a published name, in one step. `cid` creates it if there is none.
+      parameters:
+        - { name: force, in: query, schema: { type: boolean }, description: "Allow a version that ends a takedown, or has a warning of the kind `unprotected`." }
       requestBody:
         required: true
         content:

@@ -37,7 +37,8 @@ func (pub *publisher) blockingWarnings(c *call, address string,
 // prompt's button "Publish anyway".
 func (pub *publisher) publishChecked(c *call, address string, req api.NameRequest,
 	do string) (api.Name, error) {
-	if c.form.Get("checked") != do {
+	req.Force = c.form.Get("checked") == do
+	if !req.Force {
 		warnings, err := pub.blockingWarnings(c, address, req)
 		if err != nil {
 			return api.Name{}, err

@@ -80,7 +80,8 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 		return nil
 	}
 	if !r.dry {
-		first := api.NameRequest{Cid: c.String(), Title: as.Title, File: as.File, Over: api.OverNothing}
+		first := api.NameRequest{Cid: c.String(), Title: as.Title, File: as.File, Over: api.OverNothing,
+			Force: true} // it was public in the other cluster
 		if _, err := r.o.Sites.Change(withAdoptAudit(ctx, "a name"), as.Label, first); err != nil {
 			return err
 		}

@@ -27,10 +27,10 @@ func (s *Sites) Change(ctx context.Context, address string,
 }
 
 // ErrNotUp is the conflict that ChangeIfUp returns for a name that is no longer published.
-var ErrNotUp = conflict("the name has just been taken down or removed; look at it, then try again")
+var ErrNotUp = conflict(`the name was taken down or removed; "underlay names up" ends a takedown`)
 
-// ChangeIfUp is like Change, but never brings a name back. It fails if the name has been taken down
-// or removed by the time of the commit.
+// ChangeIfUp is like Change, but never brings a name back, even with Force. It fails if the name
+// has been taken down or removed by the time of the commit.
 func (s *Sites) ChangeIfUp(ctx context.Context, address string,
 	b api.NameRequest) (api.Name, error) {
 	return s.ChangeWith(ctx, address, b, ChangeOptions{onlyIfUp: true})
@@ -106,13 +106,33 @@ func (s *Sites) edit(ctx context.Context, n *keys.Site, r request) ([]keys.SiteW
 	if err := r.changeEditors(n); err != nil {
 		return nil, err
 	}
+	warnings := s.inspect(ctx, v)
+	if v.Target() != "" && !r.Force {
+		endsTakedown := n.Gone != nil && !v.Preview && r.Gone == nil
+		if err := checkExposure(n.Label, endsTakedown, warnings); err != nil {
+			return nil, httperr.NeedsForce(fmt.Errorf("%w; to publish this version anyway, add --yes "+
+				"(in the REST API, the parameter force)", err))
+		}
+	}
 	r.stamp = s.stamp(ctx)
 	r.apply(n, v)
-	warnings := s.inspect(ctx, v)
 	if v.Cid != "" && !v.Preview {
 		n.Warnings = warnings
 	}
 	return warnings, nil
+}
+
+// checkExposure refuses a version that would make content public against its owner's wish.
+func checkExposure(label string, endsTakedown bool, warnings []keys.SiteWarning) error {
+	if endsTakedown {
+		return conflict("%s was taken down, and stays down until \"underlay names up\"", label)
+	}
+	for _, w := range publicWarnings(warnings) {
+		if w.Kind == api.WarnUnprotected {
+			return conflict("%s", w)
+		}
+	}
+	return nil
 }
 
 // Remove deletes a name with its versions and addresses. Its key stays, so that no other account
@@ -156,10 +176,15 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 		if to.String() == n.Target() {
 			return nil
 		}
-		addVersion(n, v)
+		var warnings []keys.SiteWarning
 		if !n.Plain {
-			n.Warnings = s.inspect(ctx, v)
+			warnings = s.inspect(ctx, v)
 		}
+		if err := checkExposure(n.Label, n.Gone != nil, warnings); err != nil {
+			return err
+		}
+		addVersion(n, v)
+		n.Warnings = warnings
 		return nil
 	}
 	_, err = s.commit(ctx, c)

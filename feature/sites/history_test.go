@@ -62,7 +62,7 @@ func TestEachChangeAndItsUndo(t *testing.T) {
 		"a denial":          {[]request{deny}, api.DidTakeDown, undone},
 		"a later denial":    {[]request{down, deny}, api.DidTakeDown, final},
 		"bringing it back":  {[]request{deny, up}, api.DidRestore, undone},
-		"a denial ends":     {[]request{deny, {Cid: second}, up}, api.DidRestore, final},
+		"a denial ends":     {[]request{deny, {Cid: second, Force: true}, up}, api.DidRestore, final},
 	} {
 		t.Run(name, func(t *testing.T) {
 			shared.in(t).checkUndo(name, c.requests, c.did, c.final)

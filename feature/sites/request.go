@@ -68,7 +68,7 @@ func parseRequest(b api.NameRequest) (request, error) {
 func checkFields(b api.NameRequest) error {
 	down := b.Gone != nil && *b.Gone
 	switch {
-	case b == api.NameRequest{Over: b.Over}:
+	case b == api.NameRequest{Over: b.Over, Force: b.Force}:
 		return invalid("the body asks for no change; set cid, return, label, title, account, " +
 			"share, unshare, hosts, keep, keep_for, copies, spa or gone")
 	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded || b.Project != ""):

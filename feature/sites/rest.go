@@ -1,7 +1,9 @@
 package sites
 
 import (
+	"cmp"
 	"net/http"
+	"strconv"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
@@ -52,6 +54,11 @@ func (s *Sites) serveChange(r *http.Request) (any, error) {
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
+	force, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("force"), "false"))
+	if err != nil {
+		return nil, invalid("force: must be true or false")
+	}
+	body.Force = force
 	return s.Change(r.Context(), r.PathValue("name"), body)
 }
 

@@ -157,7 +157,7 @@ func TestNameChangesAndTheirUndo(t *testing.T) {
 	p.change(p.alice, "prices", api.NameRequest{Gone: new(true)})
 	p.leads("", append(all, preview.Label)...)
 	p.undo("alice took down Price list")
-	p.change(p.alice, "prices", api.NameRequest{Return: third})
+	p.change(p.alice, "prices", api.NameRequest{Return: third, Force: true})
 	p.leads(third, all...)
 
 	p.check(p.sites.Remove(p.alice, "prices"))
@@ -274,7 +274,7 @@ func TestNameDeniesItsContent(t *testing.T) {
 		p.change(p.admin, name, api.NameRequest{Gone: new(true), Content: true})
 	}
 	p.refuses(p.alice, 403, "a", api.NameRequest{Gone: new(false)})
-	p.change(p.alice, "a", api.NameRequest{Cid: right})
+	p.change(p.alice, "a", api.NameRequest{Cid: right, Force: true})
 	p.leads(right, "a")
 	p.change(p.admin, "b", api.NameRequest{Gone: new(false)})
 	denied(1)

@@ -56,6 +56,10 @@ func testPublishAsksFirst(t *testing.T, c *Cluster) {
 	u.expect(2, "--title applies to all", "publish", "--preview", "--title=Blog", "blog/dist")
 	c.must(nil, c.allShow("shop", "/ipns/dist/"))
 	u.must("publish", "--yes", "--name=cleared", "empty")
+	u.must("publish", "--name=cleared", "shop/dist")
+	u.must("names", "down", "cleared")
+	u.expect(1, "--yes", "names", "rollback", "cleared")
+	u.must("names", "rollback", "--yes", "cleared")
 
 	// Otherwise a script is only warned, and gets an address that any client can resolve.
 	out := u.run("", "publish", "-q", "blog/dist")

@@ -73,6 +73,7 @@ func (f *names) toggle() {
 }
 
 func (f *names) change(verb, label string, r api.NameRequest, after nameState) {
+	r.Force = f.published[label].down
 	now, _ := perform(f.caller, change[nameState]{
 		what:   verb + " " + label + " " + after.versions[0].cid,
 		before: f.published[label], apply: becomes(after), look: stateOfName(label),

@@ -131,5 +131,6 @@ func (l *Lists) stage(ctx context.Context, all *pages.Set, r *list) (release fun
 
 // nameRequest returns the request that publishes the staged version.
 func (l list) nameRequest() api.NameRequest {
-	return api.NameRequest{Cid: l.Cid, Project: listProject}
+	// A list has checks of its own for a name that is down.
+	return api.NameRequest{Cid: l.Cid, Project: listProject, Force: true}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
@@ -120,7 +121,7 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 // the given name. It refuses a name that is being served but is not yet the bucket's website,
 // unless it already shows that folder, as it may after an interrupted request.
 //
-// Building the folder takes time. If the name is taken down meanwhile, it stays down.
+// It brings back only a name that was down before the website was turned on.
 func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api.Name, error) {
 	d := b.s.builds.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
@@ -135,16 +136,18 @@ func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api
 	if foreign && as.Current().Cid != root.String() {
 		return api.Name{}, inUse(as)
 	}
-	address, change := as.IPNS, api.NameRequest{Cid: root.String()}
+	// Objects go public one by one, so refusing the rules that arrive later would protect nothing.
+	address, change := as.IPNS, api.NameRequest{Cid: root.String(), Force: true}
 	if address == "" {
 		address, change.Over = parse.Label(b.Name), api.OverNothing
 	}
 	commit := b.s.o.Sites.Change
-	if as.IPNS != "" && as.Gone == nil {
+	if as.IPNS != "" && (as.Gone == nil || b.Site.On && as.IPNS == b.Site.IPNS) {
 		commit = b.s.o.Sites.ChangeIfUp
 	}
 	name, err := commit(b.asOwner(ctx), address, change)
-	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
+	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict &&
+		!errors.Is(err, trial.ErrTrial) {
 		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
 			"administrator can hand it over with \"underlay names give\"", address)
 	}

@@ -48,6 +48,9 @@ func TestWebsite(t *testing.T) {
 	if !errors.Is(err, errRetryLater) || !strings.Contains(b.ToAPI().Problem, "taken down") {
 		t.Errorf("a name that is down: got %v and the problem %q", err, b.Site.Problem)
 	}
+	if err := b.Publish(ctx); err == nil || fault.Status(err) != http.StatusConflict {
+		t.Errorf("a repeated request during a takedown: got %v, want status 409", err)
+	}
 	setGone(false)
 	testkit.Must(t, b.republish(ctx))
 	if !showsObjects() || b.Site.Problem != "" {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -13,38 +14,54 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/client"
 )
 
 // This file keeps publish from changing a live name by accident.
 
-var errNeedsYes = errors.New("nothing was published, because this looks like the result of a " +
-	"failed build; to publish it anyway, add --yes")
+var errNeedsYes = errors.New("nothing was published; to publish it anyway, add --yes")
 
-// confirm asks the user on a terminal before publishing a version that may break the website.
-// Without a terminal it refuses a version without files, without its home page, or without the
-// protection that its rules ask for.
+// confirm asks the user on a terminal before publishing a version that may break the website, and
+// reports whether the user has agreed. Without a terminal it refuses such a version, unless the
+// warning is only a guess: those must not make everybody put --yes into their scripts.
 func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
-	warnings []api.Warning) error {
+	warnings []api.Warning) (agreed bool, _ error) {
 	if o.yes || !slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Breaks }) {
-		return nil
+		return o.yes, nil
 	}
 	if in, ok := s.Terminal(); ok {
 		fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")
-		return cli.ReadYes(ctx, in)
+		return true, cli.ReadYes(ctx, in)
 	}
-	for _, w := range warnings {
-		switch w.Kind {
-		case api.WarnEmpty, api.WarnNoHomePage:
-			return errNeedsYes
-		case api.WarnUnprotected:
-			return errors.New("nothing was published, because everybody could read the protected " +
-				"files; to publish them anyway, add --yes")
-		}
+	if slices.ContainsFunc(warnings, func(w api.Warning) bool {
+		return w.Breaks && w.Kind != api.WarnOtherProject && w.Kind != api.WarnFollowsBucket
+	}) {
+		return false, errNeedsYes
 	}
-	return nil
+	return false, nil
 }
 
-// refuseTakenDown refuses a version that would bring back a name that is down.
+// check returns the warnings about a new version. live says whether it would replace another.
+func check(ctx context.Context, s *cli.Session, name string, change api.NameRequest,
+	live bool) ([]api.Warning, error) {
+	warnings, err := s.API.CheckName(ctx, name, change)
+	reply, _ := errors.AsType[*client.Error](err)
+	if reply != nil && reply.Status < http.StatusInternalServerError {
+		return nil, cli.PrefixError(name, err) // the peer would refuse the change too
+	}
+	if err != nil {
+		warnings = []api.Warning{{Breaks: live && !change.Preview,
+			Text: fmt.Sprintf("this version was not checked: %v", err)}}
+	}
+	if isEmptyFile(change.Cid) {
+		warnings = append(warnings, api.Warning{Kind: api.WarnEmpty, Breaks: !change.Preview,
+			Text: "the file is empty, so visitors see nothing"})
+	}
+	return warnings, nil
+}
+
+// refuseTakenDown refuses a version that would bring back a name that is down. The peer checks
+// that too, but only after the upload, and not in the previous release.
 func (o *publishOptions) refuseTakenDown(n api.Name) error {
 	if n.Gone == nil || o.yes || o.preview {
 		return nil
@@ -59,7 +76,7 @@ func (o *publishOptions) refuseEmpty(s *cli.Session, site *siteFiles) error {
 	if _, canAsk := s.Terminal(); canAsk || o.yes || o.preview || site.root.hasFiles() {
 		return nil
 	}
-	return fmt.Errorf("the folder %s has no files: %w", cli.Printable(site.root.name), errNeedsYes)
+	return fmt.Errorf("the folder %s has no files, so %w", cli.Printable(site.root.name), errNeedsYes)
 }
 
 // hasFiles reports whether an entry is a file, or has one below it.
@@ -81,10 +98,13 @@ func isEmptyFile(text string) bool {
 	return err == nil && empty.Equals(c)
 }
 
+// isLive reports whether a name has a current version.
+func isLive(n api.Name) bool { return n.Current().Cid+n.Current().Path != "" }
+
 // checkPreview refuses a preview that would change what visitors of the name get. The peer checks
 // that too, but only after the upload, and not in the previous release.
 func checkPreview(n api.Name, change api.NameRequest) error {
-	if current := n.Current(); !change.Preview || current.Cid+current.Path == "" {
+	if !change.Preview || !isLive(n) {
 		return nil
 	}
 	flag := "--spa"

@@ -165,12 +165,15 @@ func currentVersionText(n api.Name) string {
 }
 
 func namesRollbackCommand(g *cli.Globals) *cobra.Command {
-	return g.WriteCommand(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "rollback NAME [CID]",
 		Short: "Go back to an earlier version",
 		Long: "Make an earlier version current again, by default the one before the current. " +
 			"\"underlay names history --versions\" lists them.",
-	}, func(ctx context.Context, s *cli.Session, args []string) error {
+	}
+	yes := cmd.Flags().BoolP("yes", "y", false, "even if that ends a takedown, or exposes protected "+
+		"files")
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		done := func(n api.Name) string {
 			for _, b := range bucketsOf(ctx, s, n) {
 				s.Note("warning: %s follows the bucket %s, whose next change replaces this version",
@@ -178,13 +181,14 @@ func namesRollbackCommand(g *cli.Globals) *cobra.Command {
 			}
 			return currentVersionText(n)
 		}
-		if len(args) == 1 || args[1] == api.ReturnPrevious {
-			return changeName(ctx, s, args[0], api.NameRequest{Return: api.ReturnPrevious}, done)
+		change := api.NameRequest{Return: api.ReturnPrevious, Force: *yes}
+		if len(args) > 1 && args[1] != api.ReturnPrevious {
+			if err := s.ReplaceNames(ctx, args[1:]); err != nil {
+				return err
+			}
+			change.Return = args[1]
 		}
-		if err := s.ReplaceNames(ctx, args[1:]); err != nil {
-			return err
-		}
-		return changeName(ctx, s, args[0], api.NameRequest{Return: args[1]}, done)
+		return changeName(ctx, s, args[0], change, done)
 	})
 }
 

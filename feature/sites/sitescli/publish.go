@@ -135,7 +135,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 			return err
 		}
 	}
-	n, err := o.checkAndPublish(ctx, s, name, change)
+	n, err := o.checkAndPublish(ctx, s, name, change, isLive(existing))
 	if err != nil {
 		dropUpload(ctx, s, name, change)
 		return err
@@ -149,25 +149,21 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	return s.Result(n, address, address)
 }
 
-// checkAndPublish asks the peer to check a change of a name, and then applies the change. If the
-// peer cannot check in advance, the warnings are printed afterwards.
+// checkAndPublish asks the peer to check a change of a name, and then applies the change. live says
+// whether the name has a current version.
 func (o *publishOptions) checkAndPublish(ctx context.Context, s *cli.Session, name string,
-	change api.NameRequest) (api.Name, error) {
-	warnings, unchecked := s.API.CheckName(ctx, name, change)
-	if isEmptyFile(change.Cid) {
-		warnings = append(warnings, api.Warning{Kind: api.WarnEmpty, Breaks: !o.preview,
-			Text: "the file is empty, so visitors see nothing"})
+	change api.NameRequest, live bool) (api.Name, error) {
+	warnings, err := check(ctx, s, name, change, live)
+	if err != nil {
+		return api.Name{}, err
 	}
 	showWarnings(s, warnings)
-	if err := o.confirm(ctx, s, warnings); err != nil {
+	if change.Force, err = o.confirm(ctx, s, warnings); err != nil {
 		return api.Name{}, err
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
 	if err != nil {
 		return n, cli.PrefixError(name, err)
-	}
-	if unchecked != nil {
-		s.Note("this version was not checked first: %v", unchecked)
 	}
 	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w api.Warning) bool {
 		return slices.ContainsFunc(warnings, func(shown api.Warning) bool {

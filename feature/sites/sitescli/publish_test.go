@@ -46,7 +46,7 @@ func TestProjectOf(t *testing.T) {
 	}
 }
 
-// A version is published even if the peer neither takes an upload of changes nor checks in advance.
+// With --yes, a version is published even if the peer can neither complete nor check it.
 func TestPublishWithoutOptionalSteps(t *testing.T) {
 	const root = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 	const name = `{"label":"site","gateway":"https://gateway.test","versions":[{"cid":"` + root +
@@ -68,6 +68,8 @@ func TestPublishWithoutOptionalSteps(t *testing.T) {
 				return
 			}
 			fmt.Fprintf(w, `{"name":"dist","cid":%q}`+"\n", root)
+		case request == "POST /names/site/check":
+			refuse(http.StatusInternalServerError, "the disk has failed")
 		case r.URL.Path != "/names/site":
 			refuse(http.StatusNotFound, "not found")
 		default:
@@ -76,7 +78,7 @@ func TestPublishWithoutOptionalSteps(t *testing.T) {
 	}
 	dir := testkit.TempTree(t, map[string]string{"package.json": `{"name":"shop"}`, "dist/a": "a"})
 	publish := []string{"publish", "--name=site", filepath.Join(dir, "dist")}
-	stdout, stderr, code := command(t, members, append(publish, "--spa=false")...)
+	stdout, stderr, code := command(t, members, append(publish, "--spa=false", "--yes")...)
 	if code != 0 || stdout != "https://gateway.test/ipns/site/\n" ||
 		!strings.Contains(stderr, "a mistake") || !strings.Contains(stderr, "not checked") ||
 		!slices.Equal(formats, []string{api.FormatChanges, ""}) {
