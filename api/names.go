@@ -156,6 +156,8 @@ type NameRequest struct {
 	// name's pin replaces it.
 	Uploaded bool `json:"uploaded,omitempty"`
 	Preview  bool `json:"preview,omitempty"` // keeps the version without making it current
+	// PreviewSPA serves a preview as a single-page app. Name.SPA is set when it becomes current.
+	PreviewSPA bool `json:"preview_spa,omitempty"`
 	// Project identifies the project that built the content, such as the name of its package.
 	Project string `json:"project,omitempty"`
 
@@ -187,7 +189,8 @@ type NameRequest struct {
 // and tokens with the scope publish:NAME may not make such a request.
 func (r NameRequest) NeedsOwner() bool {
 	return r != NameRequest{Over: r.Over, Cid: r.Cid, File: r.File, Uploaded: r.Uploaded,
-		Preview: r.Preview, Project: r.Project, Return: r.Return, SPA: r.SPA, Force: r.Force}
+		Preview: r.Preview, PreviewSPA: r.PreviewSPA, Project: r.Project, Return: r.Return, SPA: r.SPA,
+		Force: r.Force}
 }
 
 // The values of Domain.State.

@@ -435,6 +435,7 @@ paths:
                 over: { type: string, description: "The CID that the caller expects to be current, or `nothing` for no version. If it is not, the status is 409." }
                 uploaded: { type: boolean, description: The caller has just uploaded the content. The name then replaces the caller's own pin of it if that expires within an hour. }
                 preview: { type: boolean, description: Keep the version without making it current. }
+                preview_spa: { type: boolean, description: Serve the preview as a single-page app. It sets `spa` when it becomes current. }
                 return: { type: string, description: "An earlier version to go back to: its CID, or `previous`, which marks the current one as `undone` and skips such versions." }
                 label: { type: string, description: The new label. The earlier one still leads here. }
                 title: { type: string }

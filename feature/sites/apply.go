@@ -37,14 +37,15 @@ func (r request) version(n keys.Site) (keys.SiteVersion, error) {
 			"to the current version too; change them in a request of their own", n.Label)
 	}
 	if r.Return == "" {
-		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview,
+		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview, SPA: r.PreviewSPA,
 			Project: r.Project}, nil
 	}
 	old, err := r.rollbackVersion(n)
 	if err != nil {
 		return keys.SiteVersion{}, err
 	}
-	return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File, Project: old.Project}, nil
+	return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File, SPA: old.SPA,
+		Project: old.Project}, nil
 }
 
 // changesSettings reports whether the request does more to a name than add a version. It may repeat
@@ -87,6 +88,7 @@ func (r request) apply(n *keys.Site, v keys.SiteVersion) {
 	case v.Preview:
 		addPreview(n, v)
 	case v.Target() != "":
+		n.SPA, v.SPA = n.SPA || v.SPA, false // a preview goes live as it was shown
 		addVersion(n, v)
 	}
 	r.configure(n)

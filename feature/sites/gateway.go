@@ -23,7 +23,7 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 		files[v.Cid] = v.File
 	}
 	return gateway.Name{Title: n.DisplayName(), Files: files, Preview: n.Current().Label != "",
-		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...), SPA: n.SPA,
+		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...), SPA: n.SPA || n.Current().SPA,
 		History: earlierVersions(n)}, true, nil
 }
 

@@ -82,7 +82,8 @@ func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarn
 	warnings = append(warnings, s.inspectPaths(ctx, folder, site.home)...)
 	warnings = append(warnings, s.inspectHosts(ctx, folder, site.home)...)
 	_, err = folder.Find(ctx, website.FallbackPage)
-	if hasFallback := err == nil; (hasFallback || site.isApp()) && !s.hasCatchAll(ctx, folder) {
+	hasFallback := err == nil
+	if !v.SPA && (hasFallback || site.isApp()) && !s.hasCatchAll(ctx, folder) {
 		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: api.WarnSPA,
 			Text: "this looks like a single-page app. If it has routes, a reload of one returns 404 " +
 				"until you mark it as such: underlay publish --spa"})

@@ -73,6 +73,8 @@ func checkFields(b api.NameRequest) error {
 			"share, unshare, hosts, keep, keep_for, copies, spa or gone")
 	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded || b.Project != ""):
 		return invalid("cid: is missing")
+	case b.PreviewSPA && !b.Preview:
+		return invalid("preview_spa: needs preview to be true")
 	case b.Cid != "" && b.Return != "":
 		return invalid("cid and return: only one version can become current")
 	case b.Share != "" && b.Unshare != "":

@@ -52,7 +52,9 @@ func testPublishAsksFirst(t *testing.T, c *Cluster) {
 	for _, source := range []string{"empty", "half", "nothing.pdf", emptyFolder} {
 		u.expect(1, "--yes", "publish", "--name=dist", source)
 	}
-	u.expect(2, "--spa applies to all", "publish", "--preview", "--spa", "blog/dist")
+	if u.publishName("--preview", "--spa", "blog/dist").SPA {
+		t.Error("a preview has made the name a single-page app")
+	}
 	u.expect(2, "--title applies to all", "publish", "--preview", "--title=Blog", "blog/dist")
 	c.must(nil, c.allShow("shop", "/ipns/dist/"))
 	u.must("publish", "--yes", "--name=cleared", "empty")

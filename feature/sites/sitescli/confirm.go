@@ -84,7 +84,7 @@ func (e siteEntry) hasFiles() bool {
 	return !e.folder || slices.ContainsFunc(e.entries, siteEntry.hasFiles)
 }
 
-// isEmptyFile reports whether a CID is that of a file without bytes.
+// isEmptyFile reports whether a CID names a file without bytes.
 func isEmptyFile(text string) bool {
 	c, err := cid.Decode(text)
 	if err != nil {
@@ -101,13 +101,13 @@ func isEmptyFile(text string) bool {
 // isLive reports whether a name has a current version.
 func isLive(n api.Name) bool { return n.Current().Cid+n.Current().Path != "" }
 
-// checkPreview refuses a preview that would change what visitors of the name get. The peer checks
+// checkPreview refuses a preview that would change the live website of a name. The peer checks
 // that too, but only after the upload, and not in the previous release.
 func checkPreview(n api.Name, change api.NameRequest) error {
 	if !change.Preview || !isLive(n) {
 		return nil
 	}
-	flag := "--spa"
+	flag := "--spa=false"
 	if change.SPA == nil {
 		if change.Title == "" || change.Title == cmp.Or(n.Title, n.Label) {
 			return nil

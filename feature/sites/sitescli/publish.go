@@ -122,7 +122,11 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, api.OverNothing)
 	}
 	// Send the single-page application setting only if it changes, because that may need more rights.
-	if o.flags.Changed("spa") && o.spa != existing.SPA {
+	switch {
+	case !o.flags.Changed("spa") || o.spa == existing.SPA:
+	case o.spa && o.preview && isLive(existing):
+		change.PreviewSPA = true
+	default:
 		change.SPA = &o.spa
 	}
 	if err := cmp.Or(checkPreview(existing, change), o.refuseTakenDown(existing)); err != nil {

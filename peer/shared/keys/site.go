@@ -61,6 +61,8 @@ type SiteVersion struct {
 	Label   string    `json:"label,omitempty"`   // the address of a preview
 	Undone  bool      `json:"undone,omitempty"`  // it was rolled back
 	Denied  bool      `json:"denied,omitempty"`  // its CID was taken down
+	// SPA marks a preview as a single-page app, although its name is none.
+	SPA bool `json:"spa,omitempty"`
 	// Project identifies the project that built the version, if the publisher named one.
 	Project string `json:"project,omitempty"`
 	Person  string `json:"person,omitempty"` // the user or token that acted for By
