@@ -81,6 +81,8 @@ func ignoredFields() []kuboField {
 			"ipfs.Ipns.DelegatedPublishers and ipfs.DNS.Resolvers"
 		version   = "a peer does not watch the versions of other nodes; run ipfs version check"
 		migration = "a peer converts its own data, and downloads nothing for that"
+		bitswap   = "each node has a sender of its own, with bounded memory; to limit them, use " +
+			"traffic.rate"
 	)
 	return []kuboField{
 		ignore("AutoConf.RefreshInterval", autoConf, "24h0m0s"),
@@ -97,6 +99,8 @@ func ignoredFields() []kuboField {
 			"gateway.public_url; see gateway.announce", "false"),
 		ignore("Experimental.P2pHttpProxy", "the gateway is no proxy; use ipfs p2p forward, with "+
 			"ipfs.Experimental.Libp2pStreamMounting", "false"),
+		ignore("Internal.Bitswap.MaxOutstandingBytesPerPeer", bitswap),
+		ignore("Internal.Bitswap.TaskWorkerCount", bitswap),
 		ignore("Internal.MFSNoFlushLimit", "every change of the files is flushed, so there is no limit",
 			"256", "0"),
 		ignore("Internal.ShutdownTimeout", "use shutdown_timeout", "12h0m0s"),
@@ -167,8 +171,6 @@ func networkFields() []kuboField {
 			"Libp2pForceReachability NonPublicAddrPublishing"),
 		appliedIn("Internal.Bitswap", "EngineBlockstoreWorkerCount EngineTaskWorkerCount "+
 			"ProviderSearchDelay ProviderSearchMaxResults WantHaveReplaceSize"),
-		// Only without limits on traffic; see Config.IPFSConflicts.
-		appliedIn("Internal.Bitswap", "MaxOutstandingBytesPerPeer TaskWorkerCount"),
 		appliedIn("Internal.Bitswap.BroadcastControl", "Enable LocalPeers MaxPeers MaxRandomPeers "+
 			"PeeredPeers SendToPendingPeers"),
 		appliedIn("Provide", "BloomFPRate Enabled Strategy"),

@@ -18,7 +18,7 @@ func (c Config) IPFSWarnings(node *kubo.Config) []*Fault {
 	tree, _ := kubo.ToMap(node) // it was decoded from JSON
 	_, overridden := c.gatewayLimits(node.Gateway)
 	fs := slices.Concat(ignoredIn(tree), overridden, c.overriddenRules(node.Gateway),
-		c.unusedCaches(node.Datastore), c.unusedBitswapServer(node))
+		c.unusedCaches(node.Datastore))
 	fs.locate(c.sources)
 	return fs
 }

@@ -32,9 +32,6 @@ func (t *Traffic) rows() []Setting {
 	}
 }
 
-// IsLimited reports whether a rate or an allowance is set.
-func (t Traffic) IsLimited() bool { return t != Traffic{} }
-
 // Limits returns the validated settings as numbers.
 func (t Traffic) Limits() traffic.Limits {
 	return traffic.Limits{Rate: bytesPer(t.Rate, "/s"), Monthly: bytesPer(t.Monthly, "/month")}

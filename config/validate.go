@@ -22,7 +22,6 @@ func (c Config) check() faults {
 	c.checkCombinations(&fs)
 	c.Access.OIDC.check(&fs)
 	c.checkReplication(&fs)
-	c.checkBitswapServer(&fs)
 	c.Backup.place().check(&fs, c.DataDir)
 	c.checkCold(&fs)
 	fs.locate(c.sources)

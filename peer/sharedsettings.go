@@ -14,10 +14,6 @@ import (
 // ignores. The caller must not change it.
 func (p *Peer) NodeSettings() (*kuboconfig.Config, error) { return ipfs.StoredConfig(p.node) }
 
-// UsesKuboBitswapServer reports whether the node has started with kubo's Bitswap server, which
-// ignores Options.Traffic.
-func (p *Peer) UsesKuboBitswapServer() bool { return ipfs.UsesKuboBitswapServer(p.node) }
-
 // SharedSettings returns the node's settings that were changed through the API, as the peer in a
 // data directory last knew them. It only reads, so the peer may be running.
 func SharedSettings(dataDir string) (map[string]any, error) {

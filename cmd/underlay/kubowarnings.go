@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/peer"
 )
@@ -15,21 +13,6 @@ import (
 type kuboWarnings struct {
 	mu     sync.Mutex
 	logged []*config.Fault
-}
-
-// checkKuboSettings returns the faults that a change through the API must not add.
-func (d *daemon) checkKuboSettings(node *kuboconfig.Config) []error {
-	return append(config.CheckIPFSValues(node), d.settings.current.Load().IPFSConflicts(node)...)
-}
-
-// checkBitswapServer refuses new limits on traffic while kubo's Bitswap server is running.
-func (d *daemon) checkBitswapServer(now config.Config) error {
-	if !now.Traffic.IsLimited() || !d.peer.UsesKuboBitswapServer() {
-		return nil
-	}
-	return errors.New("traffic: this peer has started with kubo's Bitswap server, which would " +
-		"bypass the limits; remove TaskWorkerCount and MaxOutstandingBytesPerPeer from " +
-		"ipfs.Internal.Bitswap, and restart the peer")
 }
 
 // warnOfKuboSettings logs each of the node's settings that has no effect, once for each value. Any

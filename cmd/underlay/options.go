@@ -66,7 +66,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Traffic:        d.traffic,
 		Denies:         d.deniesBlock,
 		CheckCold:      d.coldKeyCheck(),
-		CheckIPFS:      d.checkKuboSettings,
+		CheckIPFS:      config.CheckIPFSValues,
 		OnIPFSChange:   d.warnOfKuboSettings,
 		CloseTimeout:   c.ShutdownTimeout / 2,
 		Version:        version(),

@@ -141,7 +141,6 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 	if err != nil {
 		err = fmt.Errorf("access: %w", err)
 	}
-	err = errors.Join(err, d.checkBitswapServer(now))
 	useGateway := func() {}
 	// A new handler has an empty cache, so the old one stays unless its settings or files may differ.
 	if g := now.Gateway; !reflect.DeepEqual(was.Gateway, g) || g.LandingPage+g.RobotsFile != "" ||

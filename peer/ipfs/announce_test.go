@@ -53,8 +53,8 @@ func TestFilesAreAnnounced(t *testing.T) {
 	for strategy, want := range map[string][]cid.Cid{"mfs": {pinned, file}, "all": {pinned},
 		"pinned+mfs": append(blocks[:4:4], file), "pinned": blocks, "roots": roots} {
 		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announce: newAnnounceState(),
-			hideBootstrap: new(atomic.Bool), hideBitswapServer: new(atomic.Bool),
-			hideImports: new(atomic.Bool)}
+			hideBootstrap: new(atomic.Bool),
+			starting:      new(atomic.Bool)}
 		all, err := replaceAnnounced(kuboKeySource{Keys: inner, Repo: own})
 		if err != nil {
 			t.Fatal(err)

@@ -8,7 +8,6 @@ import (
 	"github.com/ipfs/boxo/blockstore"
 	metrics "github.com/ipfs/go-metrics-interface"
 	kuboconfig "github.com/ipfs/kubo/config"
-	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/node"
 	"github.com/ipfs/kubo/core/node/helpers"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -17,28 +16,19 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/bitswapserver"
 )
 
-// bitswapChoice says which server replies to the wants of other nodes, if any.
-type bitswapChoice struct {
-	own, kubo bool
-	limit     bitswapserver.Limit // kubo's server follows only its denials
+// bitswapServing says whether package bitswapserver replies to the wants of other nodes, and how.
+// Kubo's server never does.
+type bitswapServing struct {
+	enabled bool
+	limit   bitswapserver.Limit
 }
 
-// chooseBitswapServer prefers package bitswapserver. Two settings apply only to kubo's server, so
-// that stays if either is set, unless it would bypass a limit.
-func chooseBitswapServer(conf *kuboconfig.Config, limit bitswapserver.Limit) bitswapChoice {
-	serves := conf.Bitswap.ServerEnabled.WithDefault(kuboconfig.DefaultBitswapServerEnabled) &&
-		conf.Bitswap.Libp2pEnabled.WithDefault(kuboconfig.DefaultBitswapLibp2pEnabled)
-	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
-	own := tuning.TaskWorkerCount.IsDefault() && tuning.MaxOutstandingBytesPerPeer.IsDefault() ||
-		limit.Meter.Active()
-	return bitswapChoice{own: serves && own, kubo: serves && !own, limit: limit}
+func newBitswapServing(conf kuboconfig.Bitswap, limit bitswapserver.Limit) bitswapServing {
+	return bitswapServing{conf.ServerEnabled.WithDefault(kuboconfig.DefaultBitswapServerEnabled) &&
+		conf.Libp2pEnabled.WithDefault(kuboconfig.DefaultBitswapLibp2pEnabled), limit}
 }
 
-// UsesKuboBitswapServer reports whether a node has started with kubo's Bitswap server, which
-// ignores Options.Traffic.
-func UsesKuboBitswapServer(n *core.IpfsNode) bool { return n.Repo.(nodeRepo).bitswap.kubo }
-
-// bitswapServerParts has no Server unless kubo's server is replaced.
+// bitswapServerParts is empty if the node serves no blocks.
 type bitswapServerParts struct {
 	fx.Out
 
@@ -48,9 +38,8 @@ type bitswapServerParts struct {
 
 func newBitswapServer(ctx helpers.MetricsCtx, life fx.Lifecycle, conf *kuboconfig.Config,
 	h host.Host, store blockstore.GCBlockstore, own nodeRepo) bitswapServerParts {
-	if !own.bitswap.own {
-		return bitswapServerParts{
-			Options: []bitswap.Option{bitswap.WithPeerBlockRequestFilter(own.bitswap.limit.Allows)}}
+	if !own.bitswap.enabled {
+		return bitswapServerParts{}
 	}
 	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
 	readers := tuning.EngineBlockstoreWorkerCount.WithDefault(node.DefaultEngineBlockstoreWorkerCount)

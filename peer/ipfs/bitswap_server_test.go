@@ -55,15 +55,11 @@ func TestStalledBitswapClients(t *testing.T) {
 	}
 }
 
-// Each stream costs a round trip, so all blocks share one, unless the operator tunes kubo's server.
+// Each stream costs a round trip, so all blocks share one. No setting selects kubo's server.
 func TestBitswapServerSettings(t *testing.T) {
 	const count = 8
-	for tuning, sharesStream := range map[string]bool{
-		`null`:                         true,
-		`{"EngineTaskWorkerCount": 2}`: true,
-		`{"TaskWorkerCount": 8}`:       false,
-		`{"MaxOutstandingBytesPerPeer": 1048576}`: false,
-	} {
+	for _, tuning := range []string{`null`,
+		`{"EngineTaskWorkerCount": 2, "TaskWorkerCount": 8, "MaxOutstandingBytesPerPeer": 1048576}`} {
 		t.Run(tuning, func(t *testing.T) {
 			node := openNode(t, t.TempDir(), func(conf *kuboconfig.Config) error {
 				return json.Unmarshal([]byte(tuning), &conf.Internal.Bitswap)
@@ -72,7 +68,7 @@ func TestBitswapServerSettings(t *testing.T) {
 			c := newBitswapClient(t, node, bsnet.ProtocolBitswap)
 			c.ask(t, wantBlock, cids...)
 			c.await(t, "block", cids...)
-			if streams := c.streams.Load(); (streams < count/2) != sharesStream {
+			if streams := c.streams.Load(); streams >= count/2 {
 				t.Errorf("%d blocks took %d streams", count, streams)
 			}
 			testkit.Await(t, "the statistics count the blocks", func() bool {

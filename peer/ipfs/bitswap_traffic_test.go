@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs/boxo/bitswap/message"
 	pb "github.com/ipfs/boxo/bitswap/message/pb"
 	"github.com/ipfs/boxo/bitswap/network/bsnet"
-	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/network"
 
@@ -19,18 +18,14 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// openMetered opens a node with limits on traffic. Its settings ask for kubo's server in vain.
+// openMetered opens a node with limits on traffic.
 func openMetered(t *testing.T, limits traffic.Limits) (*core.IpfsNode, *traffic.Meter) {
 	t.Helper()
 	meter := traffic.Open(t.Context(), traffic.Options{Limits: limits,
 		File: filepath.Join(t.TempDir(), "traffic.json"), Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { _ = meter.Close() })
 	node, err := Open(t.Context(), Options{Dir: t.TempDir(), CloseTimeout: 10 * time.Second,
-		Traffic: meter, BuildConfig: buildConfig(func(conf *kuboconfig.Config) error {
-			conf.Internal.Bitswap = &kuboconfig.InternalBitswap{
-				TaskWorkerCount: *kuboconfig.NewOptionalInteger(8)}
-			return nil
-		})})
+		Traffic: meter, BuildConfig: buildConfig()})
 	testkit.Must(t, err)
 	t.Cleanup(func() { closeNode(t, node) })
 	return node, meter

@@ -123,18 +123,15 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	}
 	limit := bitswapserver.Limit{Meter: o.Traffic, IsMember: gater.isMember, Cold: r.(nodeRepo).cold,
 		Denies: r.(nodeRepo).denylists.extend(o.Denies), State: o.State}
-	server := chooseBitswapServer(conf, limit)
-	*r.(nodeRepo).bitswap = server
-	r.(nodeRepo).hideBitswapServer.Store(server.own)
-	r.(nodeRepo).hideImports.Store(true)
+	*r.(nodeRepo).bitswap = newBitswapServing(conf.Bitswap, limit)
+	r.(nodeRepo).starting.Store(true)
 	// The node serves other peers with this context. The blocks that they read are only cached.
 	node, err := core.NewNode(blocks.ForVisitor(ctx), build)
 	if err != nil {
 		return nil, fmt.Errorf("start IPFS node: %w", err)
 	}
 	r.(nodeRepo).hideBootstrap.Store(false)
-	r.(nodeRepo).hideBitswapServer.Store(false)
-	r.(nodeRepo).hideImports.Store(false)
+	r.(nodeRepo).starting.Store(false)
 	r.(nodeRepo).denylists.install(node)
 	gater.node.Store(node)
 	node.IsDaemon = true

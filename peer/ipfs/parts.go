@@ -47,10 +47,9 @@ type nodeRepo struct {
 	denylists     *Denylists            // set while the node starts
 	hideBootstrap *atomic.Bool          // hides the bootstrappers, see Config
 	addresses     *kuboconfig.Addresses // as of the start of the node
-	bitswap       *bitswapChoice        // likewise
+	bitswap       *bitswapServing       // likewise
 
-	hideBitswapServer *atomic.Bool // see Config
-	hideImports       *atomic.Bool // see Config
+	starting *atomic.Bool // see Config
 }
 
 // newNodeRepo returns a repository whose blocks are in kubo's datastore.
@@ -60,9 +59,9 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) node
 	return nodeRepo{Repo: r, pins: pins, volume: volume, blocks: new(customStore), calls: calls,
 		removals: new(removalSlot), members: new(atomic.Pointer[exchange.Exchange]),
 		all: gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
-		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool), hideImports: new(atomic.Bool),
+		gateway: new(gatewayAddr), starting: new(atomic.Bool),
 		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses), denylists: new(Denylists),
-		bitswap: new(bitswapChoice)}
+		bitswap: new(bitswapServing)}
 }
 
 // withPacks returns the repository with its blocks in store.
@@ -80,7 +79,7 @@ func (r nodeRepo) withPacks(store *blocks.Store) nodeRepo {
 // Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's caches of
 // keys above the packs. One would hide the uses of a block, and would report it after its removal.
 // The Bloom filter would hide the blocks of an adopted repository. During startup it turns off
-// kubo's Bitswap server, if that is replaced, and hides the settings of package importconf.
+// kubo's Bitswap server, and hides the settings of package importconf.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
 	if err != nil {
@@ -89,19 +88,16 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	cached := r.noKeyCache &&
 		(conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0 || conf.Datastore.BloomFilterSize != 0)
 	hidden := r.hideBootstrap.Load()
-	replaced := r.hideBitswapServer.Load()
-	starting := r.hideImports.Load()
-	if !cached && !hidden && !replaced && !starting {
+	starting := r.starting.Load()
+	if !cached && !hidden && !starting {
 		return conf, nil
 	}
 	without := *conf
 	if hidden {
 		without.Bootstrap = nil
 	}
-	if replaced {
-		without.Bitswap.ServerEnabled = kuboconfig.False
-	}
 	if starting {
+		without.Bitswap.ServerEnabled = kuboconfig.False
 		importconf.Remove(&without)
 	}
 	if cached {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -104,28 +103,4 @@ func TestBitswapSpendsTheAllowance(t *testing.T) {
 		t.Error("kubo has got a denied block")
 	}
 	k.run("block", "stat", "--timeout=1m", c.add(p, []byte("allowed"), "cid-version=1"))
-}
-
-// The replicated settings for kubo's Bitswap server neither lift a limit nor stop a peer.
-func TestKubosBitswapServerBesideALimit(t *testing.T) {
-	t.Parallel()
-	const setting = "Internal.Bitswap.TaskWorkerCount"
-	c := Start(t, "--peers", "2")
-	limited, other := c.Peers[0], c.Peers[1]
-	limited.limitTraffic(t, "rate", "1MB")
-	_, err := limited.post(limited.API+"/api/v0/config?json=true&arg="+setting+"&arg=8", "")
-	if err == nil || !strings.Contains(err.Error(), "would bypass traffic.rate") {
-		t.Errorf("the change through the limited peer: %v", err)
-	}
-	other.setKubo(t, setting, "8")
-	limited.awaitWarnings(t, setting)
-
-	c.Stop(limited)
-	c.Stop(other)
-	c.RestartReady(limited, other)
-	limited.awaitWarnings(t, setting, setting)
-	limited.limitTraffic(t, "rate", "2MB") // would be refused with kubo's server
-	reload(t, other, "has started with kubo's Bitswap server", func(s map[string]any) {
-		set(s, "traffic", "rate", "1MB")
-	})
 }

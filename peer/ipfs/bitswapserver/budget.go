@@ -40,8 +40,8 @@ func (l Limit) lacksRulesFor(client peer.ID) bool {
 	return l.Denies != nil && l.State.Now().Refuses(peerstate.Rules) && !l.IsMember(client)
 }
 
-// Allows reports whether a client may get a block now, or learn that this peer has it.
-func (l Limit) Allows(client peer.ID, c cid.Cid) bool {
+// allows reports whether a client may get a block now, or learn that this peer has it.
+func (l Limit) allows(client peer.ID, c cid.Cid) bool {
 	return l.Denies == nil || l.IsMember(client) ||
 		!l.State.Now().Refuses(peerstate.Rules) && !l.Denies(c)
 }

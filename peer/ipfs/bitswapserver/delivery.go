@@ -88,7 +88,7 @@ func (o *outbox) deliver(s *sender, q *queue, d delivery) {
 // message is encoded, so a rule also covers the wants that are older.
 func (o *outbox) refuseDenied(client peer.ID, replies []reply) {
 	for i, r := range replies {
-		if r.kind != dontHave && !o.budget.Allows(client, r.cid) {
+		if r.kind != dontHave && !o.budget.allows(client, r.cid) {
 			replies[i] = reply{cid: r.cid, kind: dontHave}
 		}
 	}
