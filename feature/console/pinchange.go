@@ -8,6 +8,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -89,7 +90,8 @@ func (pg *pinPages) changePin(c *call, pin pinWithRevision) error {
 	if err != nil {
 		return err
 	}
-	if _, err := pg.pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
+	// The page has shown the owner of this revision, so the form may set an earlier expiry.
+	if _, err := pg.pins.RepinAt(authz.WithAllOwners(c.ctx), pin.Cid, o, pin.Revision); err != nil {
 		return pg.pins.explainRefusal(c, pin.Cid, err)
 	}
 	return c.redirectDone(pin.Path(), "changed")

@@ -94,7 +94,8 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c clus
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
 // is consensus.ErrConflict. RepinAt never adds a claim, but changes the caller's claim, or else the
-// pin's only claim; see authz.Owner.EditableClaim.
+// pin's only claim; see authz.Owner.EditableClaim. An earlier expiry counts as a removal; see
+// authz.Removes.
 func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.PinOptions,
 	revision uint64) (clusterapi.Pin, error) {
 	entry, err := p.entryAtRevision(ctx, c, revision)
@@ -109,6 +110,9 @@ func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.
 		return clusterapi.Pin{}, notOwnerError(c)
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
+	case endsSooner(opts, claim.Pin.PinOptions) && !authz.Removes(ctx, authz.AccountOf(claim)):
+		return clusterapi.Pin{}, httperr.With(http.StatusForbidden, fmt.Errorf("%s is pinned for "+
+			"somebody else, and would expire sooner; change that on the pin's own page", c))
 	default: // another owner's claim must not count against the caller's quota
 		options.Payer = &authz.Owner{Name: claim.Owner}
 	}
@@ -121,6 +125,11 @@ func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.
 		return clusterapi.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
 	}
 	return entry.SeenBy(claim.Owner, p.o.Now()), nil
+}
+
+// endsSooner reports whether a claim expires earlier with the options next than with old.
+func endsSooner(next, old clusterapi.PinOptions) bool {
+	return !next.ExpireAt.IsZero() && (old.ExpireAt.IsZero() || next.ExpireAt.Before(old.ExpireAt))
 }
 
 // entryAtRevision returns a pin if it has the given revision.

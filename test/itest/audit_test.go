@@ -111,6 +111,7 @@ func (s auditScene) pins(*testing.T) []auditCase {
 		{s.bob, "rest DELETE /pins/" + two, "unpin " + two},
 		{s.root, "rpc pin/rm?all-owners=true&arg=" + two, "unpin " + two},
 		{s.ann, "rest POST /pins/" + one + "/claims/own", "pin " + one},
+		{s.root, "console /ui/pins/selected do=extend&expires=1h&cid=" + one, ""},
 		{s.root, "console /ui/pins/selected do=remove&cid=" + one, ""},
 		{s.root, "console /ui/pins/selected do=remove-all-owners&cid=" + one, "unpin " + one},
 	}
