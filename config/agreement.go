@@ -39,14 +39,21 @@ func (c Config) Digests() map[string]string {
 		switch {
 		case !s.MustAgree(c.Cluster.Edge):
 		case strings.HasPrefix(s.Path, "cluster.replication_"): // the members compare the numbers
-		case len(s.canonicalValue()) == 0:
-			digests[s.Path] = ""
+		case s.Path == "s3.buckets": // its default has changed, so release 0.8 must not compare it
+			digests[s.Path+" (or its default)"] = digestOf(s.canonicalValue())
 		default:
-			sum := sha256.Sum256(fmt.Appendf(nil, "%q", s.canonicalValue()))
-			digests[s.Path] = fmt.Sprintf("%x", sum[:6])
+			digests[s.Path] = digestOf(s.canonicalValue())
 		}
 	}
 	return digests
+}
+
+func digestOf(parts []string) string {
+	if len(parts) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return fmt.Sprintf("%x", sum[:6])
 }
 
 // SharedDigest returns one digest of public_network and of all settings that must agree.

@@ -14,7 +14,8 @@ func TestDigests(t *testing.T) {
 	for _, c := range []struct{ a, b, differs string }{
 		{"gateway.sites_domain: a.test", "", "gateway.sites_domain"},
 		{"gateway.routing_api: false", "", "gateway.routing_api"},
-		{"s3.buckets: private", "s3.buckets: on-ipfs", "s3.buckets"},
+		{"", "s3.buckets: on-ipfs", "s3.buckets (or its default)"},
+		{"", "s3.buckets: private", ""},
 		{"s3.buckets: private", "", ""},
 		{"gateway.hosts: {a.test: website}", "gateway.hosts: {a.test: none}", "gateway.hosts"},
 		{"gateway.hosts: {a.test: subdomain, b.test: none}", "gateway.hosts: {b.test: none, a.test: " +
@@ -40,7 +41,10 @@ func TestDigests(t *testing.T) {
 			t.Errorf("%q and %q differ in %q, want %q", c.a, c.b, differs, c.differs)
 		}
 	}
-	if got := digests("s3.buckets: private")["s3.buckets"]; got != "b14926703f95" {
+	if _, compared := digests("")["s3.buckets"]; compared {
+		t.Error("release 0.8 would compare s3.buckets, whose default differs there")
+	}
+	if got := digests("s3.region: private")["s3.region"]; got != "b14926703f95" {
 		t.Errorf("the digest %s differs from that of other releases", got)
 	}
 }
