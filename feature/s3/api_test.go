@@ -36,6 +36,7 @@ func TestAPI(t *testing.T) {
 		"personal-buckets":   testPersonalBuckets,
 		"going-private":      testGoingPrivate,
 		"overwrites":         testOverwrites,
+		"expiring-tags":      testExpiringTags,
 		"key-terms":          testKeyOptions,
 		"share-content":      testShareContent,
 		"share-ends":         testShareEnds,

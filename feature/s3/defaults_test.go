@@ -62,6 +62,8 @@ func testPersonalBuckets(c caller) {
 	c.do("GET /a").denied()
 	c.as(c.bob).do("GET /a").denied()
 	named.do("GET /a").shows(200, hello)
+	testkit.Must(c.t, c.stored().SetKind(c.asOwner(), buckets.OnIPFS))
+	c.do("GET /a").denied()
 }
 
 // Only an administrator who collects garbage makes a bucket with content private.
@@ -144,4 +146,29 @@ func testOverwrites(c caller) {
 		app.send("PUT /b", "third").is(403, remedy)
 		app.do("GET /a?versionId=null").shows(200, "first")
 	}
+}
+
+// A key that may not delete cannot make a lifecycle rule do it.
+func testExpiringTags(c caller) {
+	const remedy, tagged = "--no-delete", "X-Amz-Tagging: temp=yes"
+	tag := func(key string) string { return element("Tag", element("Key", key), element("Value", "yes")) }
+	tags := func(key string) string { return element("Tagging", element("TagSet", tag(key))) }
+	c.send("PUT ?lifecycle", element("LifecycleConfiguration", element("Rule",
+		element("Status", "Enabled"), element("Filter", tag("temp")),
+		element("Expiration", element("Days", "1"))))).is(200)
+	app := c.withKey(`, "no_delete": true`)
+	old := app.put("a", hello)
+	app.send("PUT /a?tagging", tags("temp")).is(403, remedy)
+	app.send("PUT /a", hello, tagged).is(403, remedy)
+	app.do("PUT /a", "X-Amz-Copy-Source: BUCKET/a", "X-Amz-Metadata-Directive: REPLACE",
+		"X-Amz-Tagging-Directive: REPLACE", tagged).is(403, remedy)
+	app.send("PUT /a?tagging", tags("other")).is(200)
+	app.do("HEAD /a").is(200, old.header.Get("Etag"), "!X-Amz-Expiration")
+
+	app.put("new", hello, tagged)
+	app.put("new", hello, tagged) // a retry
+	c.setVersioning("Enabled").is(200)
+	app.put("a", "second")
+	app.send("PUT /a?tagging&versionId=null", tags("temp")).is(403, remedy)
+	c.send("PUT /a?tagging", tags("temp")).is(200)
 }

@@ -29,6 +29,8 @@ const (
 		`an administrator makes it private with "underlay s3 private BUCKET", or in the console`
 	ErrOverwrite Error = "the object exists with other content, and this key has --no-delete; " +
 		"choose another name, or enable versioning for the bucket"
+	ErrExpiringTags Error = "these tags would make a lifecycle rule delete the object, and this " +
+		"key has --no-delete; use another key"
 	ErrIsWebsite Error = "the bucket is a website, which cannot have private objects; use another " +
 		`bucket, or take it down with "aws s3api delete-bucket-website"`
 	ErrBlocked Error = "the bucket's public access block restricts it, so it stays private; lift " +
@@ -49,7 +51,7 @@ func (e Error) HTTPStatus() int {
 	case ErrExists, ErrNotEmpty, ErrLocked, ErrNeedsIPFS, ErrIsWebsite, ErrBlocked, ErrChanging,
 		ErrHasObjects:
 		return http.StatusConflict
-	case ErrOverwrite:
+	case ErrOverwrite, ErrExpiringTags:
 		return http.StatusForbidden
 	case ErrWentPrivate: // a 503 makes clients retry the request
 		return http.StatusServiceUnavailable

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -17,8 +18,9 @@ import (
 // CIDs nor ETags can replace that: private content gets a new CID with each upload, an ETag depends
 // on the parts, and MD5 has collisions.
 type overwriteCheck struct {
-	o     *Object // the new object, whose content is set by the store step
-	equal string  // the CID of stored content that is known to have the new object's bytes
+	o *Object // the new object, whose content is set by the store step
+	// equal and other are the CIDs of stored content that has, or lacks, the new object's bytes.
+	equal, other string
 }
 
 // after returns a store step that also compares the stored content. The commit then reads no
@@ -47,10 +49,14 @@ func (k *overwriteCheck) check(ctx context.Context, b *Bucket, head Object) erro
 	}
 	old, err := b.nullVersion(ctx, k.o.Key, head)
 	switch {
-	case err != nil, !old.Exists(), old.Cid == k.o.Cid, old.Cid == k.equal:
+	case err != nil, !old.Exists():
 		return err
-	case old.Size != k.o.Size:
+	case old.Size != k.o.Size, old.Cid == k.other:
 		return ErrOverwrite
+	case b.beginsToExpire(old, *k.o):
+		return ErrExpiringTags
+	case old.Cid == k.o.Cid, old.Cid == k.equal:
+		return nil
 	}
 	before, err := b.hashOf(ctx, old.Content)
 	if err != nil {
@@ -61,10 +67,17 @@ func (k *overwriteCheck) check(ctx context.Context, b *Bucket, head Object) erro
 		return err
 	}
 	if !bytes.Equal(before, after) {
+		k.other = old.Cid
 		return ErrOverwrite
 	}
 	k.equal = old.Cid
 	return nil
+}
+
+// beginsToExpire reports whether a lifecycle rule selects a version only after a change.
+func (b *Bucket) beginsToExpire(before, after Object) bool {
+	return slices.ContainsFunc(b.Rules,
+		func(r Rule) bool { return r.selects(after) && !r.selects(before) })
 }
 
 // hashOf returns the SHA-256 of the plaintext of some content.

@@ -34,8 +34,10 @@ func (b *Bucket) TakesPersonalFiles() bool {
 }
 
 // IsPersonal reports whether the bucket may have private uploads of the console. A bucket that the
-// console has named stays personal when it gets a document, such as a tag.
+// console has named stays personal with a document, such as a tag. It also stays so on IPFS,
+// because its uploads remain private there.
 func (b *Bucket) IsPersonal() bool {
-	suffix, named := strings.CutPrefix(b.Name, PersonalPrefix)
-	return named && b.IsPrivate() && (len(suffix) == personalSuffix || b.TakesPersonalFiles())
+	suffix, ok := strings.CutPrefix(b.Name, PersonalPrefix)
+	wasPrivate := b.IsPrivate() || !b.KindChanged.IsZero()
+	return ok && len(suffix) == personalSuffix && wasPrivate || b.TakesPersonalFiles()
 }

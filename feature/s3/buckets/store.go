@@ -63,7 +63,7 @@ type Store struct {
 	preparing    singleflight.Group // merges concurrent calls of prepareReplacement
 	lastDecoded  atomic.Pointer[decodedBucket]
 	wideReaders  *semaphore.Weighted
-	checkedSites atomic.Bool // true once a cleanup has checked all websites for hidden objects
+	checkedSites atomic.Bool // true once this leader has checked all websites for hidden objects
 }
 
 // New returns the store.
@@ -119,7 +119,7 @@ type DefaultRetention struct {
 type Bucket struct {
 	Settings
 	Name string
-	// KeepsObjects makes Put and Complete return ErrOverwrite instead of destroying other bytes.
+	// KeepsObjects makes writes return ErrOverwrite or ErrExpiringTags instead of destroying bytes.
 	KeepsObjects bool
 
 	s        *Store

@@ -182,8 +182,12 @@ func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) er
 		if err != nil {
 			return err
 		}
+		before := o
 		if err := edit(&o); err != nil {
 			return err
+		}
+		if b.KeepsObjects && b.beginsToExpire(before, o) {
+			return ErrExpiringTags
 		}
 		c.replaceVersion(head, o)
 		return nil
