@@ -36,9 +36,9 @@ func (c *Client) SetBucketKind(ctx context.Context, name, kind string) (api.Buck
 }
 
 // PrivatizeBucket makes a bucket private. If it has objects, the caller must be an administrator,
-// and must call CollectGarbage when they are rewritten. The gateway serves them until then.
+// and the cluster collects garbage when they are rewritten.
 func (c *Client) PrivatizeBucket(ctx context.Context, name string) (api.Bucket, error) {
-	return call[api.Bucket](ctx, c, route("POST /buckets/{}/kind", name).flag("gc-later", true).
+	return call[api.Bucket](ctx, c, route("POST /buckets/{}/kind", name).flag("collect", true).
 		withBody(api.KindRequest{Kind: api.Private}))
 }
 

@@ -1276,7 +1276,7 @@ paths:
       summary: Make a bucket private, or put it on IPFS.
       description: New objects get the kind at once. The others are rewritten in the background, and `changing` shows the progress.
       parameters:
-        - { name: gc-later, in: query, schema: { type: boolean }, description: "An administrator needs it to make a bucket with objects private, and calls POST /ipfs/gc after the rewriting." }
+        - { name: collect, in: query, schema: { type: boolean }, description: "Collect garbage on all members after the rewriting. A bucket with objects becomes private only with it, and only for an administrator." }
       requestBody:
         required: true
         content:

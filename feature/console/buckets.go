@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -10,11 +9,9 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -241,7 +238,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 		return c.redirectDone(next, "unshared")
 	case api.Private:
 		act.Action = buckets.SetKind
-		do = func(context.Context) error { return makePrivate(c, b) }
+		do = b.Privatize
 	case api.OnIPFS:
 		act.Action = buckets.SetKind
 		do = func(ctx context.Context) error { return b.SetKind(ctx, buckets.OnIPFS) }
@@ -274,32 +271,4 @@ func (pg *bucketPages) changeBucket(c *call) error {
 		return err
 	}
 	return c.seeOther(next)
-}
-
-// rewritePoll is the pause between two looks at the rewriting of a bucket.
-const rewritePoll = 200 * time.Millisecond
-
-// makePrivate makes a bucket private. If an administrator has thus started a rewriting, it waits
-// for its end, and collects the unencrypted blocks on all peers.
-func makePrivate(c *call, b *buckets.Bucket) error {
-	if err := b.Privatize(c.ctx); err != nil || authz.OwnerOf(c.ctx).Confined {
-		return err
-	}
-	state, err := b.ToAPIWithStatus(c.ctx)
-	if err != nil || state.Changing == nil && !state.Uncollected {
-		return err
-	}
-	for left := state.Changing; left != nil; {
-		if left.Problem != "" { // the bucket's page shows the problem, and offers to finish
-			return nil
-		}
-		if !syncs.Sleep(c.ctx, rewritePoll) {
-			return fmt.Errorf("wait for the objects of %s: %w", b.Name, context.Cause(c.ctx))
-		}
-		if left, err = b.KindProgress(c.ctx); err != nil {
-			return err
-		}
-	}
-	// If a peer fails to collect, the bucket keeps its mark, and its page says so.
-	return c.callAPI(http.MethodPost, "/ipfs/gc", nil, nil)
 }

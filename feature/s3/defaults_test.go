@@ -88,7 +88,7 @@ func testGoingPrivate(c caller) {
 				strings.NewReader(`{"kind":"private"}`)), b.stored())
 			return err
 		}
-		for way, err := range map[string]error{"the owner": rest(true, "?gc-later=true"),
+		for way, err := range map[string]error{"the owner": rest(true, "?collect=true"),
 			"no collection": rest(false, ""), "the store": b.stored().SetKind(asAdmin, buckets.Private)} {
 			if !errors.Is(err, buckets.ErrHasObjects) || fault.Status(err) != 409 {
 				c.t.Errorf("%s of %s: got %v, want a refusal", way, b.bucket, err)
@@ -96,7 +96,7 @@ func testGoingPrivate(c caller) {
 		}
 		b.do("GET ?encryption").is(404)
 		b.do("GET ?publicAccessBlock").is(404)
-		testkit.Must(c.t, rest(false, "?gc-later=true"))
+		testkit.Must(c.t, rest(false, "?collect=true"))
 		b.private() // it changes nothing now
 	}
 }

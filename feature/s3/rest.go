@@ -121,17 +121,18 @@ func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
 		return nil, err
 	}
 	var err error
-	switch later := r.URL.Query().Get("gc-later"); {
-	case later == "" || later == "false":
+	switch collect := r.URL.Query().Get("collect"); {
+	case collect == "" || collect == "false":
 		err = b.SetKind(r.Context(), buckets.Kind(body.Kind))
 		if errors.Is(err, buckets.ErrHasObjects) {
-			err = fmt.Errorf("%w; a program that collects garbage itself sends gc-later=true", err)
+			err = fmt.Errorf("%w. This request lacks collect=true; if it came from that command, "+
+				"upgrade the program", err)
 		}
-	case later == "true" && body.Kind == api.Private:
+	case collect == "true" && body.Kind == api.Private:
 		err = b.Privatize(r.Context())
 	default:
 		err = fault.Errorf(http.StatusBadRequest,
-			"parameter gc-later: must be true or false, and is only for the kind private")
+			"parameter collect: must be true or false, and is only for the kind private")
 	}
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ func badRequest(format string, args ...any) error {
 func parameters() []string {
 	return []string{
 		"after", "all-peers", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at",
-		"expire-in", "filter", "force", "format", "gc-later", "hash", "hidden",
+		"expire-in", "filter", "force", "format", "collect", "hash", "hidden",
 		"layout", "limit", "local", "mode", "name", "name-prefix", "no-pin", "nocopy", "origins",
 		"cid-profile", "pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",

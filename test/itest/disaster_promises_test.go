@@ -209,7 +209,7 @@ func hidesRemovedContent(s *site, p *Peer, d *destination) {
 	content := testkit.RandomBytes(10_000)
 	stays, _ := s.addInOwnPack(d, content)
 	s.must(p.RPC("pin/rm", removed))
-	s.must(p.post("/buckets/photos/kind?gc-later=true", `{"kind":"private"}`))
+	s.must(p.post("/buckets/photos/kind?collect=true", `{"kind":"private"}`))
 	Eventually(s.t, time.Minute, func() error {
 		bucket, err := s.client(p).Bucket(s.t.Context(), "photos")
 		if err == nil && bucket.Changing != nil {

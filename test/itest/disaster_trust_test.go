@@ -41,8 +41,8 @@ func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
 	e.mustS3("anna", "PUT /papers/a", []byte("a salary"))
 	public := s.backUp(p).Snapshot.ID
 	u := s.user(p)
-	u.must("s3", "private", "--no-gc", "papers")
-	u.must("s3", "private", "--no-gc", "empty")
+	u.must("s3", "private", "papers")
+	u.must("s3", "private", "empty")
 	u.fails("restore --force --snapshot "+public, "bucket empty became", "bucket papers became")
 	u.must("backup", "--purge")
 	last := s.backUp(p).Snapshot.ID

@@ -108,7 +108,7 @@ func (v versionedResource) copyObject() error {
 // makePrivate returns when the rewrite has met a problem. If it ends instead, makePrivate
 // overwrites the private object.
 func (v versionedResource) makePrivate() error {
-	v.c.must(v.post(v.REST+"/buckets/"+v.label+"/kind?gc-later=true", `{"kind":"private"}`))
+	v.c.must(v.post(v.REST+"/buckets/"+v.label+"/kind?collect=true", `{"kind":"private"}`))
 	if change := v.awaitKind(true); change != nil {
 		return errors.New(change.Problem)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -106,8 +107,7 @@ func changeKind(t *testing.T, c *cluster, u user) {
 
 	earlier := filepath.Join(t.TempDir(), "backup")
 	c.underlay(t, "backup", "--state-only", earlier)
-	contains(t, c.underlay(t, "s3", "private", "--wait=false", "--no-gc", *b), "cannot recall",
-		"underlay gc")
+	contains(t, c.underlay(t, "s3", "private", "--wait=false", *b), "cannot recall")
 	leader := must(c.api.Overview(t.Context()))(t).Leader
 	itest.Eventually(t, time.Minute, func() error {
 		if _, err := c.Peers[0].Allocation(cids["object 1"]); err == nil {
@@ -122,7 +122,7 @@ func changeKind(t *testing.T, c *cluster, u user) {
 		}
 	}
 	c.AwaitReady(c.Peers...)
-	contains(t, c.underlay(t, "s3", "private", "--no-gc", *b), "changing is private")
+	c.awaitBucket(t, *b, func(b api.Bucket) bool { return b.Changing == nil })
 	expect(nil)
 	remindsOfOldBlocks(t, c)
 	refused(run(t, nil, itest.Underlay(t), "restore", "--force", earlier, "--api",
@@ -159,10 +159,22 @@ func goPrivateInConsole(t *testing.T, c *cluster, u user) {
 	must(u.put(t, b, "a", []byte("public until the form is sent")))(t)
 	old := u.cid(t, b, "a")
 	post("/ui/buckets/by-form", "do=private")
+	c.awaitBucket(t, *b, func(b api.Bucket) bool { return b.Changing == nil && !b.Uncollected })
 	for _, p := range c.Peers {
 		r := newRequest(t, p.Gateway, "GET /ipfs/"+old, "", "Cache-Control: only-if-cached")
 		status(t, "the old CID on "+p.Name, exchange(t, r), "412")
 	}
+}
+
+func (c *cluster) awaitBucket(t *testing.T, name string, done func(api.Bucket) bool) {
+	t.Helper()
+	itest.Eventually(t, time.Minute, func() error {
+		b, err := c.api.Bucket(t.Context(), name)
+		if err == nil && !done(b) {
+			err = fmt.Errorf("got the bucket %+v", b)
+		}
+		return err
+	})
 }
 
 // remindsOfOldBlocks checks that only a collection on all peers ends the reminder.
@@ -171,10 +183,12 @@ func remindsOfOldBlocks(t *testing.T, c *cluster) {
 	down := c.Peers[2]
 	c.Stop(down)
 	c.AwaitReady(c.Peers[:2]...)
-	refused(run(t, nil, itest.Underlay(t), "gc", "--api", c.Peers[0].API))(t, down.Name)
-	c.RestartReady(down)
+	refused(run(t, nil, itest.Underlay(t), "s3", "private", "changing", "--api",
+		c.Peers[0].API))(t, down.Name)
 	contains(t, c.underlay(t, "s3", "ls"), "private!", reminder)
-	contains(t, c.underlay(t, "status"), reminder)
+	status, _ := run(t, nil, itest.Underlay(t), "status", "--api", c.Peers[0].API)
+	contains(t, status, reminder)
+	c.RestartReady(down)
 	c.underlay(t, "gc")
 	if out := c.underlay(t, "s3", "ls"); strings.Contains(out, reminder) {
 		t.Errorf("got %s after a collection on all peers", out)

@@ -73,8 +73,8 @@ func (b *Bucket) SetKind(ctx context.Context, kind Kind) error {
 	return b.setKind(ctx, kind, false)
 }
 
-// Privatize is SetKind(Private) for a caller that collects garbage when the rewriting has ended.
-// It accepts a bucket with objects, but only from an administrator: nobody else may collect.
+// Privatize is SetKind(Private), after which the leader collects garbage on all members. It accepts
+// a bucket with objects, but only from an administrator, because nobody else may collect.
 func (b *Bucket) Privatize(ctx context.Context) error {
 	if err := authz.CheckOwner(ctx); err != nil {
 		return fmt.Errorf("make the bucket %s private: %w", b.Name, err)
@@ -98,7 +98,10 @@ func (b *Bucket) setKind(ctx context.Context, kind Kind, collects bool) error {
 	if empty, err := b.isBlank(ctx); empty || err != nil {
 		return err
 	}
-	return b.renewKindNote(ctx)
+	if err := b.renewKindNote(ctx); err != nil || !collects {
+		return err
+	}
+	return b.s.commitOne(authz.AsSideEffect(ctx), b.note(collectNotes))
 }
 
 func (b *Bucket) renewKindNote(ctx context.Context) error {
@@ -177,8 +180,11 @@ func (b *Bucket) applyKind(ctx context.Context, before Settings, collects bool) 
 		return nil, nil
 	}
 	b.KindChanged = b.s.o.Now().UTC()
-	if collects || !b.IsPrivate() {
+	switch {
+	case !b.IsPrivate():
 		return []pinset.Op{b.note(kindNotes)}, nil
+	case collects:
+		return []pinset.Op{b.note(kindNotes), b.note(collectNotes)}, nil
 	}
 	ops, err := b.requireNoContent(ctx)
 	return append(ops, b.note(kindNotes)), err

@@ -20,6 +20,8 @@ const (
 	siteNotes = space.Bucket + "/publish/"
 	ruleNotes = space.Bucket + "/expire/"
 	kindNotes = space.Bucket + "/rewrite/"
+	// collectNotes ask for a garbage collection after the rewriting.
+	collectNotes = space.Bucket + "/collect/"
 )
 
 const (
@@ -49,6 +51,8 @@ func (s *Store) LeaderTasks() []leadertask.Task {
 	rewriting.Every, rewriting.Paced = quietPeriod/10, true
 	return []leadertask.Task{
 		rewriting,
+		s.onNotes("collect after buckets go private", loops.Long, collectNotes,
+			(*Bucket).collectOldBlocks),
 		s.onNotes("publish buckets", loops.Long, siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", loops.Long, ruleNotes, (*Bucket).expire),
 		{Name: "tidy buckets", Limit: loops.Long, First: time.Minute, Every: time.Hour, Do: s.cleanUp},

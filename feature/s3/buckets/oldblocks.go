@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -9,17 +10,34 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/loops"
 )
 
 // After a bucket has become private, the gateway still serves its old, unencrypted blocks until all
-// members have collected garbage. Until then a record marks the bucket, so that its owner can be
-// warned.
+// members have collected garbage. A record marks the bucket until then.
 
 // oldBlocksID is the ID of the record that marks a bucket whose unencrypted blocks may still exist.
 const oldBlocksID = "uncollected"
 
 func (b *Bucket) markers() records.Table[struct{}] {
 	return records.NewTable[struct{}](b.s.o.State, b.keyPrefix("k/"))
+}
+
+// collectOldBlocks collects garbage once the bucket is rewritten, unless somebody else has done so.
+// If a member fails to collect, the mark stays for the operator: retries would keep ending the time
+// in which unpins can be undone.
+func (b *Bucket) collectOldBlocks(ctx context.Context) error {
+	if _, note, err := b.currentPass(ctx); err != nil || note != 0 {
+		return cmp.Or(err, errRetryLater)
+	}
+	mark, err := b.markers().Get(consensus.WithStale(ctx), oldBlocksID)
+	if err != nil || mark.Revision == 0 || !b.IsPrivate() {
+		return err
+	}
+	loop := loops.Of(ctx)
+	loop.Suspend() // a collection may take hours
+	defer loop.Resume()
+	return cmp.Or(b.s.o.Collect(ctx), ctx.Err())
 }
 
 // BeginGC implements pins.Confidential. It finds the buckets that are currently marked as having

@@ -43,6 +43,7 @@ type Options struct {
 	// CheckCopies returns an error unless the cluster can keep this number of copies of existing
 	// content.
 	CheckCopies func(context.Context, replication.Copies) error
+	Collect     func(context.Context) error // collects garbage on all members that respond
 	Sealer      Sealer
 	DefaultKind Kind // the kind of a bucket created without one; empty: Private
 }
@@ -258,7 +259,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	return b.changeSettings(ctx, false, edit)
 }
 
-// changeSettings is Change. If collects is true, the caller collects garbage after the rewriting,
+// changeSettings is Change. If collects is true, the leader collects garbage after the rewriting,
 // so a bucket with objects may become private.
 func (b *Bucket) changeSettings(ctx context.Context, collects bool,
 	edit func(*Settings) error) error {

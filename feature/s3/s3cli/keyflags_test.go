@@ -61,13 +61,3 @@ func TestKeyUpdate(t *testing.T) {
 		}
 	}
 }
-
-// A change that would collect no garbage needs --no-gc, and sends nothing without it.
-func TestPrivateWithoutWaiting(t *testing.T) {
-	_, stderr, code := command(t, func(_ http.ResponseWriter, r *http.Request) {
-		t.Errorf("got the request %s", r.URL)
-	}, "s3", "private", "--wait=false", "photos")
-	if code == 0 || !strings.Contains(stderr, "--no-gc") {
-		t.Errorf("exit code %d, %q, want a refusal that names --no-gc", code, stderr)
-	}
-}

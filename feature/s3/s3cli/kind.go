@@ -18,25 +18,19 @@ const stillPublicWarning = "going private cannot recall what has been public: ot
 	"earlier backups and events keep the names of the objects. Those backups no longer restore " +
 	"this bucket, so take a new one afterwards"
 
-const oldBlocksWarning = `the gateway serves the old blocks until an administrator runs ` +
-	`"underlay gc" while all peers are up`
+const oldBlocksWarning = `the gateway serves the old blocks until all peers have collected ` +
+	`garbage; if one has missed that, run "underlay gc" while all are up`
 
 func privateCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "private BUCKET",
 		Short: "Make a bucket private, and encrypt its objects",
-		Long: "Make a bucket private. New objects are encrypted at once, and the cluster rewrites the " +
-			"others, even if this command ends. Their CIDs go away. Then the command collects garbage, " +
-			"because the gateway serves the old blocks until then. A bucket with objects therefore " +
-			"needs an administrator. But " + stillPublicWarning + ".",
+		Long: "Make a bucket private. New objects are encrypted at once. The cluster rewrites the " +
+			"others and then collects garbage, even if this command ends. Their CIDs go away. A bucket " +
+			"with objects needs an administrator. But " + stillPublicWarning + ".",
 	}
 	wait := addRewriteWait(cmd)
-	keep := cmd.Flags().Bool("no-gc", false, "do not collect garbage afterwards")
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		if !*wait && !*keep {
-			return cli.Usagef("--wait=false collects no garbage, so %s; confirm with --no-gc",
-				oldBlocksWarning)
-		}
 		b, err := s.API.PrivatizeBucket(ctx, cli.BucketName(args[0]))
 		if err != nil {
 			return err
@@ -50,13 +44,12 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 		}
 		s.Warn("%s", stillPublicWarning)
 		if !*wait {
-			s.Warn(`when "underlay s3 ls" shows that it is done, run "underlay gc"`)
 			return s.Result(b, "", b.Name+" is becoming private")
 		}
 		if b, err = awaitKind(ctx, s, b); err != nil {
 			return err
 		}
-		if err := removeOldBlocks(ctx, s, *keep); err != nil {
+		if err := removeOldBlocks(ctx, s); err != nil {
 			return err
 		}
 		return s.Result(b, "", b.Name+" is private")
@@ -156,14 +149,10 @@ func awaitKind(ctx context.Context, s *cli.Session, b api.Bucket) (api.Bucket, e
 	return b, err
 }
 
-// removeOldBlocks collects garbage on all peers, to delete a bucket's unencrypted blocks. It only
-// warns if skip is set.
-func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
+// removeOldBlocks collects garbage on all peers, to delete a bucket's unencrypted blocks. The
+// leader would do that a little later, but could report no failure to the user.
+func removeOldBlocks(ctx context.Context, s *cli.Session) error {
 	const until = "all objects are encrypted, but " + oldBlocksWarning
-	if skip {
-		s.Warn(until)
-		return nil
-	}
 	s.Progress.Show("collecting garbage", 0, 0, "")
 	done, err := s.API.CollectGarbage(ctx, false)
 	if err != nil {
