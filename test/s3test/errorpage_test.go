@@ -22,6 +22,7 @@ func TestErrorDocumentAndVersionsOverABucket(t *testing.T) {
 		WebsiteConfiguration: &types.WebsiteConfiguration{
 			IndexDocument: &types.IndexDocument{Suffix: new("index.html")},
 			ErrorDocument: &types.ErrorDocument{Key: new("error.html")}}}))(t)
+	must(u.put(t, b, ".env", []byte("a secret")))(t)
 	must(u.put(t, b, "error.html", []byte("our own error page")))(t)
 	itest.Eventually(t, 20*time.Second, func() error {
 		_, err := c.Peers[0].Fetch("/ipns/web/a/missing/page")
@@ -30,6 +31,10 @@ func TestErrorDocumentAndVersionsOverABucket(t *testing.T) {
 		}
 		return nil
 	})
+	refused(c.Peers[0].Fetch("/ipns/web/.env"))(t, "404")
+	c.awaitListed(t, "leaves out hidden objects, such as .env")
+	contains(t, string(must(c.Peers[0].Do("GET", c.Peers[0].API+"/ui/buckets/web"))(t)),
+		"leaves out hidden objects", ".env")
 	contains(t, c.underlay(t, "names", "rollback", "web"), "follows the bucket web")
 	contains(t, c.underlay(t, "publish", "--yes", "--name=web", t.TempDir()),
 		"follows the bucket web")

@@ -55,7 +55,8 @@ func (s *Store) LeaderTasks() []leadertask.Task {
 			(*Bucket).collectOldBlocks),
 		s.onNotes("publish buckets", loops.Long, siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", loops.Long, ruleNotes, (*Bucket).expire),
-		{Name: "tidy buckets", Limit: loops.Long, First: time.Minute, Every: time.Hour, Do: s.cleanUp},
+		{Name: "tidy buckets", Limit: loops.Long, First: time.Minute, Every: time.Hour, Do: s.cleanUp,
+			Begin: func() { s.checkedSites.Store(false) }},
 	}
 }
 
@@ -173,18 +174,11 @@ func (b *Bucket) cleanUp(ctx context.Context) error {
 			return err
 		}
 	}
-	if outdated, err := now.hasOutdatedSite(ctx); !outdated || err != nil {
-		return err
+	if now.Site.Problem != "" {
+		return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
 	}
-	return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
-}
-
-// hasOutdatedSite reports whether the bucket's website must be published again. Releases before 0.9
-// published hidden objects, so a peer looks for those in its first cleanup.
-func (b *Bucket) hasOutdatedSite(ctx context.Context) (bool, error) {
-	if b.Site.Problem != "" || !b.Site.On || b.Site.Omitted != "" || b.s.checkedSites.Load() {
-		return b.Site.Problem != "", nil
+	if b.s.checkedSites.Load() {
+		return nil
 	}
-	hidden, err := b.firstHidden(ctx)
-	return hidden != "", err
+	return now.withdrawHidden(ctx)
 }

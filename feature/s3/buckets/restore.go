@@ -338,9 +338,12 @@ func (r *restoreRun) finish(ctx context.Context) error {
 		}
 		// The restored objects may differ from the published website, so publish it again.
 		if b.Site.On && (r.only != "" || b.hasLock()) {
-			if err := r.s.commitOne(ctx, b.note(siteNotes)); err != nil {
-				return fmt.Errorf("publish the bucket %s: %w", b.Name, err)
-			}
+			err = r.s.commitOne(ctx, b.note(siteNotes))
+		} else if damage == nil {
+			err = b.withdrawHidden(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("publish the bucket %s: %w", b.Name, err)
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/pins"
@@ -123,6 +124,19 @@ func (b *Bucket) updateOmitted(ctx context.Context, d *siteBuild, keys []string)
 		}
 	}
 	return nil
+}
+
+// withdrawHidden has the website published again if it may show hidden objects, as those of
+// releases before 0.9 do. Until the upgrade is finished, such a leader may return.
+func (b *Bucket) withdrawHidden(ctx context.Context) error {
+	if !b.Site.On ||
+		b.Site.Omitted != "" && capability.Finished(ctx, b.s.o.State, capability.Release09) {
+		return nil
+	}
+	if hidden, err := b.firstHidden(ctx); hidden == "" || err != nil {
+		return err
+	}
+	return b.s.commitOne(ctx, b.note(siteNotes))
 }
 
 // firstHidden returns the first key that a website leaves out, or "".
