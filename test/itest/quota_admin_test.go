@@ -37,7 +37,8 @@ func TestQuotaAfterChangesByAnAdministrator(t *testing.T) {
 			t.Fatal(err)
 		}
 		next := c.Peers[0].mustPut(t, append(content("new"), content("and more")...))
-		c.Peers[0].postFor(t, c.Peers[0].PSA+"/pins/"+old.RequestID, `{"cid": "`+next+`"}`, new(any))
+		c.Peers[0].postFor(t, c.Peers[0].PSA+"/pins/"+old.RequestID+"?all-owners=true",
+			`{"cid": "`+next+`"}`, new(any))
 		Eventually(t, time.Minute, func() error {
 			got, err := owner.used()
 			if want := (usage{Pins: 1, Bytes: 2 * size}); err == nil && got != want {
