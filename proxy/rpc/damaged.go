@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/kubo/core/commands/cmdenv"
 
 	"github.com/underlay/underlay/peer/shared/files/damage"
+	"github.com/underlay/underlay/peer/shared/files/safewrite"
 )
 
 // failIfDamaged makes cat or get end with an error if it has read a damaged file. The output still
@@ -67,6 +68,42 @@ func readFile(refuse cmds.Function) cmds.Function {
 			return err
 		}
 		return res.Emit(content)
+	}
+}
+
+// flushWithDamage keeps files/flush from replacing a damaged root by its only raw leaf. That would
+// drop the root's bytes, and the rest would look whole.
+func flushWithDamage(run cmds.Function) cmds.Function {
+	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+		node, err := cmdenv.GetNode(env)
+		if err != nil {
+			return err
+		}
+		for _, at := range req.Arguments {
+			if file, root := fileAt(node, at); file != nil && damage.In(root) {
+				file.RawLeaves = false
+			}
+		}
+		return run(req, res, env)
+	}
+}
+
+// copyWithDamage is flushWithDamage for files/cp, which flushes its copy. source is nil if it is in
+// the tree.
+func (a *filesAPI) copyWithDamage(run cmds.Function, source ipld.Node) cmds.Function {
+	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+		node, err := cmdenv.GetNode(env)
+		if err != nil {
+			return err
+		}
+		if source == nil {
+			_, source = fileAt(node, req.Arguments[0])
+		}
+		if err := run(req, res, env); err != nil || source == nil || !damage.In(source) {
+			return err
+		}
+		target := targetOf(req.Arguments[0], req.Arguments[1])
+		return NoteFailure(req.Context, safewrite.SetRoot(a.files.DAG(), node.FilesRoot, target, source))
 	}
 }
 

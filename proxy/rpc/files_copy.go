@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/ipfs/boxo/path"
-	"github.com/ipfs/go-cid"
 	cmds "github.com/ipfs/go-ipfs-cmds"
+	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/coreapi"
 	"github.com/ipfs/kubo/core/coreiface/options"
 )
@@ -31,14 +31,14 @@ func (a *filesAPI) withFetchedSource(r *http.Request) *http.Request {
 				if err := a.files.Fetch(req.Context, req.Arguments[0]); err != nil {
 					return sourceFailure(req.Arguments[0], NoteFailure(req.Context, err))
 				}
-				return run(req, res, env)
+				return a.copyWithDamage(run, nil)(req, res, env)
 			}
 			found, err := a.fetchSource(req.Context, source, isOffline(r))
 			if err != nil {
 				return sourceFailure(source.String(), err)
 			}
-			req.Arguments = []string{path.FromCid(found).String(), targetOf(source.String(), target)}
-			return run(req, res, env)
+			req.Arguments = []string{path.FromCid(found.Cid()).String(), targetOf(source.String(), target)}
+			return a.copyWithDamage(run, found)(req, res, env)
 		}
 	})
 }
@@ -69,24 +69,24 @@ func targetOf(source, target string) string {
 
 // fetchSource stores the block at a path, and protects the content until the request ends. The
 // context keeps an offline request from searching for blocks.
-func (a *filesAPI) fetchSource(ctx context.Context, p path.Path, offline bool) (cid.Cid, error) {
+func (a *filesAPI) fetchSource(ctx context.Context, p path.Path, offline bool) (ipld.Node, error) {
 	immutable, err := path.NewImmutablePath(p)
 	if err != nil {
 		if immutable, err = a.resolveName(ctx, p, offline); err != nil {
-			return cid.Undef, err
+			return nil, err
 		}
 	}
 	api, err := coreapi.NewCoreAPI(a.node)
 	if err != nil {
-		return cid.Undef, err
+		return nil, err
 	}
 	atEnd(ctx, a.files.Hold(ctx, immutable.RootCid()))
 	node, err := api.ResolveNode(ctx, immutable)
 	if err != nil {
-		return cid.Undef, err
+		return nil, err
 	}
 	a.files.Prepare(ctx, node.Cid())
-	return node.Cid(), nil
+	return node, nil
 }
 
 // resolveName resolves a path below /ipns.

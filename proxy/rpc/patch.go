@@ -35,6 +35,7 @@ var patchCommands = sync.OnceFunc(func() {
 	patch(corecommands.Root, "get", failIfDamaged(corecommands.GetCmd.Run))
 	files := corecommands.FilesCmd
 	patch(files, "read", readFile(files.Subcommands["read"].Run))
+	patch(files, "flush", flushWithDamage(files.Subcommands["flush"].Run))
 	patch(corecommands.KeyCmd, "import", importKey)
 	swarm, p2p := corecommands.SwarmCmd, corecommands.P2PCmd
 	peering := swarm.Subcommands["peering"]

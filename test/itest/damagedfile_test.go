@@ -17,7 +17,10 @@ func testReadsOfADamagedFile(t *testing.T, c *Cluster) {
 		data, p.mustPut(t, []byte("the rest"))))
 	c.must(nil, err)
 	c.Acked(file)
-	c.must(p.RPC("files/cp", "/ipfs/"+file, "/damaged"))
+	// In kubo, each of these replaces such a root by its only leaf.
+	c.must(p.RPC("files/cp", "/ipfs/"+file, "/original"))
+	c.must(p.RPC("files/cp", "/original", "/damaged"))
+	c.must(p.RPC("files/flush", "/damaged"))
 	u.fails("cat "+file, "the rest", "is damaged")
 	u.fails("get " + file)
 	for _, address := range []string{p.API, c.Balance().API} {
@@ -29,5 +32,6 @@ func testReadsOfADamagedFile(t *testing.T, c *Cluster) {
 			}
 		}
 	}
+	c.must(p.RPC("files/rm", "/original"))
 	c.must(p.RPC("files/rm", "/damaged"))
 }

@@ -10,6 +10,7 @@
 package safewrite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,6 +72,16 @@ func Run(ctx context.Context, dag ipld.DAGService, root *mfs.Root, w Write,
 		return errors.Join(err, e.replace(old))
 	}
 	return errors.Join(err, findErr)
+}
+
+// SetRoot gives the file at an absolute path another root node, which boxo leaves as it is. The
+// conditions of Run apply.
+func SetRoot(dag ipld.DAGService, root *mfs.Root, at string, node ipld.Node) error {
+	e := entry{dag: dag, name: path.Base(at)}
+	if old, err := e.find(root, at); old == nil {
+		return fmt.Errorf("replace %s: %w", at, cmp.Or(err, os.ErrNotExist))
+	}
+	return e.replace(node)
 }
 
 // entry is the place of a file in its directory.
