@@ -315,4 +315,29 @@ func consoleOfOthers(t *testing.T, c *cluster, m markedObject) {
 			t.Errorf("the console of %s: got %.200q, want that it shows the object: %t", account, page, sees)
 		}
 	}
+	onlyMe(t, c, admin)
+}
+
+// onlyMe stores a file for "Only me" as the operator, whose account a new key has by default.
+func onlyMe(t *testing.T, c *cluster, admin string) {
+	body, kind := form(t, map[string]string{"who": "me"}, "letter.txt")
+	exchange(t, newRequest(t, c.Peers[0].API, "POST /ui/upload", body, kind,
+		"Authorization: Bearer "+admin))
+	all := must(c.api.Buckets(t.Context()))(t)
+	i := slices.IndexFunc(all,
+		func(b api.Bucket) bool { return strings.HasPrefix(b.Name, "private-files-") })
+	if i < 0 {
+		t.Fatalf("got no private files among %+v", all)
+	}
+	withKey := func(flags ...string) (u user) {
+		out := must(run(t, []string{"UNDERLAY_TOKEN=" + admin}, itest.Underlay(t),
+			append([]string{"s3", "key", "create", "--json", "--api", c.Peers[0].API}, flags...)...))(t)
+		testkit.Must(t, json.Unmarshal([]byte(out), &u.key))
+		return u.at(c.url)
+	}
+	name, other := &all[i].Name, withKey()
+	refused(other.get(t, name, "letter.txt"))(t, "--bucket "+*name)
+	refused(other.remove(t, name, "letter.txt"))(t, "--bucket "+*name)
+	same(t, "the file", string(must(withKey("--bucket", *name).get(t, name, "letter.txt"))(t)),
+		"content")
 }
