@@ -268,7 +268,6 @@ func (p *Peer) openReconciler(context.Context) error {
 		ID: p.ID(), Name: p.opts.Name, Node: reconcile.KuboNode(p.node), Pins: p.localPins,
 		Feed: p.consensus, Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Logger: p.logger,
 		OnRelease:  p.maintainer.Release,
-		OnOnlyCopy: func(ctx context.Context, c clusterapi.Cid) { p.reads.NoteFetched(ctx, c) },
 		Checkpoint: p.takeCheckpoint(),
 		Members:    func(ctx context.Context) ([]peer.ID, error) { return p.members.StoringMembers(ctx) },
 		Share:      func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },

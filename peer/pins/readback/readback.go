@@ -127,14 +127,6 @@ func explain(id peer.ID, err error) error {
 	return err
 }
 
-// NoteFetched records that this peer has just received its copy of a pin. The fetch has checked
-// the blocks, so the current revision needs no read.
-func (r *Reads) NoteFetched(ctx context.Context, c clusterapi.Cid) {
-	if entry, err := r.o.Entry(ctx, c); err == nil {
-		r.results.Add(subject{c.String(), entry.Revision}, result{used: time.Now()})
-	}
-}
-
 func (r *Reads) servePin(ctx context.Context, c clusterapi.Cid) (progress, error) {
 	entry, err := r.o.Entry(ctx, c)
 	if err == nil && !entry.Pin.Defined() {

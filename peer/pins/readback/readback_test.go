@@ -52,7 +52,7 @@ func newDisk(t *testing.T) *disk {
 	return d
 }
 
-// A success counts for one revision and a limited time. A copy that has just arrived needs no read.
+// A success counts for one revision and a limited time.
 func TestReadsOfAPin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, c := newDisk(t), clusterapi.NewCid(cid.MustParse("bafkqaaa"))
@@ -70,9 +70,6 @@ func TestReadsOfAPin(t *testing.T) {
 		expect("for another member", 0, nil)
 		time.Sleep(validFor)
 		expect("much later", 1, nil)
-		d.revision.Add(1)
-		d.NoteFetched(t.Context(), c)
-		expect("after a fetch", 0, nil)
 		d.revision.Add(1)
 		expect("after a change of the pin", 1, nil)
 	})

@@ -162,17 +162,9 @@ func (a *attempt) decide(ctx context.Context) (missing clusterapi.Pin, err error
 		}
 		return clusterapi.Pin{}, a.unpin(ctx, a.cid)
 	}
-	arrives := false
-	if pin.ReplicationFactorMin == 1 && a.onOnlyCopy != nil {
-		pinned, err := a.isPinned(ctx, a.cid)
-		arrives = !pinned && err == nil
-	}
 	missing, err = a.pinIfWhole(ctx, pin)
 	if err == nil && !missing.Defined() {
 		a.surplus.remove(a.cid) // the local pin protects the blocks
-		if arrives {
-			a.onOnlyCopy(ctx, pin.Cid)
-		}
 	}
 	return missing, err
 }

@@ -59,8 +59,6 @@ type Options struct {
 	Members func(context.Context) ([]peer.ID, error)
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin clusterapi.Pin, index uint64) bool
-	// OnOnlyCopy, unless nil, is called when this peer has received a pin that needs just one copy.
-	OnOnlyCopy func(context.Context, clusterapi.Cid)
 	// Share, unless nil, lets one fetch of a pin share its downloads with the other holders.
 	Share func(clusterapi.Pin) ipfs.Sharing
 	// OnRelease, unless nil, is called with each complete surplus copy that this peer drops.
@@ -91,12 +89,11 @@ type Reconciler struct {
 	prober    *prober
 	members   func(context.Context) ([]peer.ID, error) // may be nil
 
-	holds      sync.Map // by CID: ends the protection of the running attempt's blocks
-	surplus    *surplus
-	confirmed  func(context.Context, clusterapi.Pin, uint64) bool
-	onOnlyCopy func(context.Context, clusterapi.Cid)
-	onRelease  func(cid.Cid, uint64)             // may be nil
-	share      func(clusterapi.Pin) ipfs.Sharing // may be nil
+	holds     sync.Map // by CID: ends the protection of the running attempt's blocks
+	surplus   *surplus
+	confirmed func(context.Context, clusterapi.Pin, uint64) bool
+	onRelease func(cid.Cid, uint64)             // may be nil
+	share     func(clusterapi.Pin) ipfs.Sharing // may be nil
 	// dropMu is held from the decision to remove a copy until it is removed, so that lookUp does
 	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
 	dropMu sync.RWMutex
@@ -175,8 +172,7 @@ func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, edge: o.Edge, node: o.Node, pins: o.Pins, feed: o.Feed,
 		surplus: newSurplus(), confirmed: o.Confirmed, onRelease: o.OnRelease, log: o.Logger,
-		onOnlyCopy: o.OnOnlyCopy,
-		failures:   failureLog{log: o.Logger}, check: newStartCheck(), share: o.Share,
+		failures: failureLog{log: o.Logger}, check: newStartCheck(), share: o.Share,
 		queue:  newQueue(),
 		slots:  make(chan struct{}, o.Workers),
 		parked: make(chan struct{}, maxParked), rootRequests: make(chan struct{}, maxRootRequests),
