@@ -1,14 +1,12 @@
 package backups
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/restore"
@@ -43,9 +41,9 @@ func (b *Backups) routes() []access.Route {
 func (b *Backups) serveStatus(r *http.Request) (any, error) { return b.Status(r.Context()) }
 
 func (b *Backups) serveStop(r *http.Request) error {
-	force, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("force"), "false"))
+	force, err := rest.BoolParam(r, "force")
 	if err != nil {
-		return fault.Errorf(http.StatusBadRequest, "the parameter force must be true or false")
+		return err
 	}
 	return b.stop(r.Context(), force)
 }

@@ -120,19 +120,19 @@ func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
-	var err error
-	switch collect := r.URL.Query().Get("collect"); {
-	case collect == "" || collect == "false":
+	collect, err := rest.BoolParam(r, "collect")
+	switch {
+	case err != nil:
+	case !collect:
 		err = b.SetKind(r.Context(), buckets.Kind(body.Kind))
 		if errors.Is(err, buckets.ErrHasObjects) {
 			err = fmt.Errorf("%w. This request lacks collect=true; if it came from that command, "+
 				"upgrade the program", err)
 		}
-	case collect == "true" && body.Kind == api.Private:
+	case body.Kind == api.Private:
 		err = b.Privatize(r.Context())
 	default:
-		err = fault.Errorf(http.StatusBadRequest,
-			"parameter collect: must be true or false, and is only for the kind private")
+		err = fault.Errorf(http.StatusBadRequest, "parameter collect: it is only for the kind private")
 	}
 	if err != nil {
 		return nil, err

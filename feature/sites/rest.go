@@ -1,9 +1,7 @@
 package sites
 
 import (
-	"cmp"
 	"net/http"
-	"strconv"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
@@ -54,9 +52,9 @@ func (s *Sites) serveChange(r *http.Request) (any, error) {
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
-	force, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("force"), "false"))
+	force, err := rest.BoolParam(r, "force")
 	if err != nil {
-		return nil, invalid("force: must be true or false")
+		return nil, err
 	}
 	body.Force = force
 	return s.Change(r.Context(), r.PathValue("name"), body)

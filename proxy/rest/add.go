@@ -41,7 +41,7 @@ func (h *handlers) add(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	u.merge = true
-	if u.nameRoots, err = boolParam(r, "name-roots"); err != nil {
+	if u.nameRoots, err = BoolParam(r, "name-roots"); err != nil {
 		return err
 	}
 	store := func(ctx context.Context, emit func(api.Added) error) error {

@@ -18,7 +18,7 @@ type ColdStores interface {
 func (h *handlers) coldStores(r *http.Request) (any, error) { return h.Cold.List(r.Context()) }
 
 func (h *handlers) removeColdStore(r *http.Request) error {
-	force, err := boolParam(r, "force")
+	force, err := BoolParam(r, "force")
 	if err != nil {
 		return err
 	}

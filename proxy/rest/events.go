@@ -154,7 +154,7 @@ type Audit interface {
 
 // audit writes the selected entries as lines of JSON, oldest first.
 func (h *handlers) audit(w http.ResponseWriter, r *http.Request) error {
-	noPins, err := boolParam(r, "no-pins")
+	noPins, err := BoolParam(r, "no-pins")
 	if err != nil {
 		return err
 	}

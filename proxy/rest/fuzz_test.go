@@ -68,7 +68,7 @@ func checkParams(t *testing.T, raw string) {
 	}
 	_, err = eventTypes(r)
 	refused("types", err)
-	_, err = boolParam(r, "local")
+	_, err = BoolParam(r, "local")
 	refused("local", err)
 	_, err = statuses(q.Get("filter"))
 	refused("statuses", err)

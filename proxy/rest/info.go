@@ -158,7 +158,7 @@ func (h *handlers) peerRemove(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	force, err := boolParam(r, "force")
+	force, err := BoolParam(r, "force")
 	if err != nil {
 		return err
 	}
@@ -217,11 +217,11 @@ func (h *handlers) rotateSecret(r *http.Request) (any, error) {
 }
 
 func (h *handlers) verify(w http.ResponseWriter, r *http.Request) error {
-	repair, err := boolParam(r, "repair")
+	repair, err := BoolParam(r, "repair")
 	if err != nil {
 		return err
 	}
-	cold, err := boolParam(r, "cold")
+	cold, err := BoolParam(r, "cold")
 	if err != nil {
 		return err
 	}

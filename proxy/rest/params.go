@@ -60,10 +60,10 @@ func pathParam(r *http.Request) (string, error) {
 }
 
 // localParam reports whether the request is for this peer alone.
-func localParam(r *http.Request) (bool, error) { return boolParam(r, "local") }
+func localParam(r *http.Request) (bool, error) { return BoolParam(r, "local") }
 
-// boolParam reads a boolean parameter; absent is false.
-func boolParam(r *http.Request, name string) (bool, error) {
+// BoolParam reads a boolean parameter; absent is false.
+func BoolParam(r *http.Request, name string) (bool, error) {
 	v := r.URL.Query().Get(name)
 	if v == "" {
 		return false, nil

@@ -23,16 +23,16 @@ func RestoreParams(r *http.Request) (how peer.RestoreRequest, err error) {
 			return how, badRequest("the parameter %s needs exactly one value", name)
 		}
 	}
-	if how.Force, err = boolParam(r, "force"); err != nil {
+	if how.Force, err = BoolParam(r, "force"); err != nil {
 		return how, err
 	}
-	if how.PinsOnly, err = boolParam(r, "pins-only"); err != nil {
+	if how.PinsOnly, err = BoolParam(r, "pins-only"); err != nil {
 		return how, err
 	}
-	if how.TakeOver, err = boolParam(r, "take-over"); err != nil {
+	if how.TakeOver, err = BoolParam(r, "take-over"); err != nil {
 		return how, err
 	}
-	how.DryRun, err = boolParam(r, "dry-run")
+	how.DryRun, err = BoolParam(r, "dry-run")
 	return how, err
 }
 

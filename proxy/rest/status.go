@@ -46,7 +46,7 @@ func (h *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	allPeers, err := boolParam(r, "all-peers")
+	allPeers, err := BoolParam(r, "all-peers")
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (h *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
 // rebalance transfers pins until all peers hold about the same number, and streams each one. With
 // dry-run it only plans them.
 func (h *handlers) rebalance(w http.ResponseWriter, r *http.Request) error {
-	dry, err := boolParam(r, "dry-run")
+	dry, err := BoolParam(r, "dry-run")
 	if err != nil {
 		return err
 	}
