@@ -62,7 +62,7 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 func (p *Peer) savedState(ctx context.Context, keys *secrets.Keyring, proof []byte,
 	used map[string]uint64) backup.Source {
 	return backup.Source{
-		Taken: time.Now(), Seal: proof, Used: used,
+		Taken: time.Now(), Seal: proof, Used: used, Private: !p.opts.Public,
 		Values: func(f func(backup.Value) error) error { return p.eachSavedValue(ctx, keys, f) },
 		Pins:   func(f func(backup.Pin) error) error { return pins.EachSaved(ctx, p.consensus, f) },
 	}
@@ -97,7 +97,7 @@ type Accounts = restore.Accounts
 func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (api.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
 		RuleProviders: []restore.RuleProvider{denylist.RuleProvider{}, p.ipns, p.settings},
-		Members:       p.members, Now: p.Now}, r)
+		Members:       p.members, Now: p.Now, PublicByDefault: p.opts.PublicByDefault}, r)
 }
 
 // TakeOver ends the trial of a restore, see package trial. It does nothing in any other cluster.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/iotest"
 
@@ -146,6 +147,27 @@ func TestPlanComparesKeysUnsealed(t *testing.T) {
 		if err != nil || len(done.Plan.Reverts) != want {
 			t.Errorf("the %s key: the plan is %+v, %v", content, done.Plan, err)
 		}
+	}
+}
+
+// A peer that is public only by default does not publish the content of a private cluster.
+func TestPrivateBackupStaysPrivate(t *testing.T) {
+	ctx := authz.AsOperator(t.Context())
+	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
+	p.awaitReady()
+	file, summary, _ := p.saved(ctx)
+	o := testOptions(t.TempDir(), "127.0.0.1:0")
+	o.PublicByDefault = true
+	public := startPeer(t, o)
+	public.awaitReady()
+	r := RestoreRequest{Summary: summary, Accounts: plainAccounts{}, PinsOnly: true,
+		Open: func() io.Reader { return bytes.NewReader(file) }}
+	if _, err := public.Restore(ctx, r); !strings.Contains(fmt.Sprint(err), "public_network") {
+		t.Errorf("restore a private cluster's backup: %v, want a refusal that names the setting", err)
+	}
+	r.Summary.Private = false
+	if _, err := public.Restore(ctx, r); err != nil {
+		t.Errorf("restore a public cluster's backup: %v", err)
 	}
 }
 

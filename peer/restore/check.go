@@ -89,6 +89,10 @@ func (j *job) checkRequest() error {
 	if err := j.checkOneSelection(); err != nil {
 		return err
 	}
+	if j.Summary.Private && j.PublicByDefault {
+		return refuse(http.StatusConflict, "the backup is from a private cluster, and this peer would "+
+			"publish its content; set public_network on all peers to false, or to true if you want that")
+	}
 	if j.TakeOver && !j.isWhole() {
 		return refuse(http.StatusBadRequest, "take-over applies only to the restore of a whole cluster")
 	}

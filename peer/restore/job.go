@@ -85,6 +85,8 @@ type Cluster struct {
 	Secrets Secrets
 	Members Members
 	Now     func() time.Time // the cluster's time, from all members' clocks
+	// PublicByDefault says that the peer is in the public IPFS network, and no setting asks for that.
+	PublicByDefault bool
 	// RuleProviders lists the providers that are not a pins.Resource, such as the denylist.
 	RuleProviders []RuleProvider
 }

@@ -66,6 +66,8 @@ type header struct {
 	Seal    []byte    `json:"seal,omitempty"`
 	// Used is Source.Used. Releases before 0.6 neither write nor read it.
 	Used map[string]uint64 `json:"used,omitempty"`
+	// Private is Source.Private. Releases before 0.9 neither write nor read it.
+	Private bool `json:"private,omitempty"`
 }
 
 // Value is a value that the peers share under a key.
@@ -110,6 +112,7 @@ type Summary struct {
 	Holders   Holders   // empty for a stock export, which has no sizes
 	// Members are those of the cluster that wrote the file, if its header lists them.
 	Members []peer.ID
+	Private bool // see Source
 }
 
 // Source is the content of a new backup. Values and Pins call their argument for each item, in
@@ -120,6 +123,8 @@ type Source struct {
 	Used   map[string]uint64 // the measured use of each member in bytes, by its ID
 	Values func(func(Value) error) error
 	Pins   func(func(Pin) error) error
+
+	Private bool // the writing peer stays out of the public IPFS network
 }
 
 // Write writes a backup.
@@ -128,7 +133,8 @@ func Write(w io.Writer, s Source) error {
 	sum := sha256.New()
 	lines := json.NewEncoder(io.MultiWriter(out, sum))
 	end := footer{Pins: new(0)}
-	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal, Used: s.Used})
+	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal, Used: s.Used,
+		Private: s.Private})
 	if err == nil {
 		err = s.Values(func(v Value) error {
 			end.Values++
@@ -235,6 +241,7 @@ func (r *reader) header(line []byte) error {
 	}
 	r.summary.Taken = h.Taken
 	r.summary.Seal = h.Seal
+	r.summary.Private = h.Private
 	r.used = h.Used
 	for _, text := range slices.Sorted(maps.Keys(h.Used)) {
 		if id, err := peer.Decode(text); err == nil {
