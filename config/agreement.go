@@ -39,14 +39,21 @@ func (c Config) Digests() map[string]string {
 		switch {
 		case !s.MustAgree(c.Cluster.Edge):
 		case strings.HasPrefix(s.Path, "cluster.replication_"): // the members compare the numbers
-		case len(s.canonicalValue()) == 0:
-			digests[s.Path] = ""
+		case s.Path == "s3.buckets": // its default has changed, so release 0.8 must not compare it
+			digests[s.Path+" (or its default)"] = digestOf(s.canonicalValue())
 		default:
-			sum := sha256.Sum256(fmt.Appendf(nil, "%q", s.canonicalValue()))
-			digests[s.Path] = fmt.Sprintf("%x", sum[:6])
+			digests[s.Path] = digestOf(s.canonicalValue())
 		}
 	}
 	return digests
+}
+
+func digestOf(parts []string) string {
+	if len(parts) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return fmt.Sprintf("%x", sum[:6])
 }
 
 // SharedDigest returns one digest of public_network and of all settings that must agree.
@@ -59,6 +66,9 @@ func (c Config) SharedDigest() string {
 // canonicalValue returns the parts of the value, in a form that does not depend on their order.
 func (s Setting) canonicalValue() (parts []string) {
 	if s.value().IsZero() {
+		if s.Path == "s3.buckets" { // the settings of many members spell this default out
+			return []string{"private"}
+		}
 		return nil
 	}
 	switch value := s.fileValue().(type) {

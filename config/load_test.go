@@ -27,7 +27,7 @@ func TestDefault(t *testing.T) {
 		ShutdownTimeout: 10 * time.Second,
 		Gateway: Gateway{
 			Listen:         "127.0.0.1:8080",
-			TrustedHeaders: []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"},
+			TrustedHeaders: []string{"X-Forwarded-For", "X-Forwarded-Proto"},
 			UnlimitedClients: []string{"127.0.0.0/8", "::1", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16",
 				"fc00::/7"},
 			Limits: gatewayconf.Limits{
@@ -41,7 +41,7 @@ func TestDefault(t *testing.T) {
 			CloudflareURL: "https://api.cloudflare.com/client/v4",
 		},
 		API: API{Listen: "127.0.0.1:9095", RESTListen: "127.0.0.1:9094",
-			StallTimeout: time.Hour},
+			StallTimeout: time.Hour, PublicHTTP: true},
 		Access: Access{OIDC: OIDC{GroupsClaim: "groups"}},
 		PSA:    PSA{Listen: "127.0.0.1:9097"},
 		Cluster: Cluster{

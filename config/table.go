@@ -17,7 +17,8 @@ func (c *Config) processRows() []Setting {
 		fixed(&c.Name, "name", "the host's name", checkName, "Name of this peer in lists and logs."),
 		fixed(&c.DataDir, "data_dir", "$HOME/.underlay", checkDataDir,
 			"Directory for everything that the peer stores."),
-		fixed(&c.PublicNetwork, "public_network", "true", nil, "Join the public IPFS network."),
+		fixed(&c.PublicNetwork, "public_network", "true", nil,
+			"Join the public IPFS network. Once false, it defaults to false."),
 		fixed(&c.ShutdownTimeout, "shutdown_timeout", "10s", checkPositive,
 			"Timeout of a clean stop, such as 10s or 1m."),
 		live(&c.DrainDelay, "drain_delay", "0s", checkNotNegative,
@@ -56,10 +57,9 @@ func (g *Gateway) limitRows() []Setting {
 			"Addresses and prefixes of load balancers whose headers name the client, such as 10.0.0.0/16; "+
 				"cloudflare: Cloudflare's published ranges; empty: none."),
 		live(&g.TrustedHeaders, "gateway.trusted_headers",
-			"X-Forwarded-For,X-Forwarded-Host,X-Forwarded-Proto", each(headerProblem),
-			"Headers to trust from these balancers: any of the default ones, and Forwarded. List only "+
-				"those that they set, because clients can forge the others. See "+
-				"docs/reference/limits.md."),
+			"X-Forwarded-For,X-Forwarded-Proto", each(headerProblem),
+			"Headers that these balancers set: any of the default ones, X-Forwarded-Host and Forwarded. "+
+				"Clients can forge a header that a balancer only passes on. See docs/reference/limits.md."),
 		live(&g.UnlimitedClients, "gateway.unlimited_clients",
 			"127.0.0.0/8,::1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7", each(prefixProblem),
 			"Addresses and prefixes without the limits client_rate, client_requests and "+
@@ -179,6 +179,9 @@ func (c *Config) apiRows() []Setting {
 		fixed(&c.API.RequireToken, "api.require_token", "false", nil,
 			"Require a credential on loopback too, for machines with several users. The peer keeps an "+
 				"admin token for its own user in the file admin-token of the data directory."),
+		live(&c.API.PublicHTTP, "api.public_http", "true", nil,
+			"Let public addresses use the private APIs and S3 without TLS. The command underlay init "+
+				"sets it to false. See docs/reference/access.md."),
 		fixed(&c.API.BehindBalancer, "api.behind_balancer", "false", nil,
 			"Assume that all clients but those on loopback come through a balancer. Set it for one that "+
 				"adds no header, such as a Kubernetes service. See docs/reference/rest.md."),
@@ -244,7 +247,7 @@ func (c *Config) apiRows() []Setting {
 			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
 		fixed(&c.S3.Buckets, "s3.buckets", "", oneOf("", "private", "on-ipfs"),
 			"Kind of a new bucket if neither the request nor the key chooses: private or on-ipfs; "+
-				"empty: on IPFS, and marked as not chosen.").sameOn(allMembers),
+				"empty: private.").sameOn(allMembers),
 	}
 }
 

@@ -82,8 +82,9 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.readCheckpoint, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus,
 		p.openIPNS, p.openSettings, p.openReconciler, p.openUsage, p.openMembers, p.openCalls,
-		p.openPrefetcher, p.openPins, p.openMover, p.listenToMembers, p.openFiles, p.openPublic,
-		p.openMethods, p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
+		p.openPrefetcher, p.openReads, p.openPins, p.openMover, p.listenToMembers, p.openFiles,
+		p.openPublic, p.openMethods, p.openRemovals, p.registerResources, p.registerYield,
+		p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -146,6 +147,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
 		OnPutError: p.opts.NoteFailure, Disks: &p.disks, Traffic: p.opts.Traffic, Cold: p.opts.Cold,
+		Denies: p.opts.Denies, State: p.opts.State,
 	})
 	if err != nil {
 		return err
@@ -283,7 +285,7 @@ func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
 		Host: p.members.CallHost(), Pinset: p.consensus, Local: p.reconciler,
 		LastKnown: p.members.LastKnown, Alive: p.members.Contacts.Alive,
-		WithoutEdges: p.members.WithoutEdges, Disks: &p.disks,
+		WithoutEdges: p.members.WithoutEdges, Disks: &p.disks, ReadBack: p.reads.Pin,
 		AckReplicas:  func() int { return p.tuning.Load().AckReplicas },
 		StallTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:       p.requestLogger, Tracer: p.opts.Tracer,

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"go.opentelemetry.io/otel/trace"
 
@@ -78,6 +79,9 @@ type Options struct {
 	// SitesDomain is the domain under which each published name has a subdomain. It may be empty.
 	SitesDomain string
 	Public      bool // the node joins the public IPFS network
+	// PublicByDefault says that no setting has asked for Public. Serve may then end with
+	// members.ErrPrivateCluster.
+	PublicByDefault bool
 	// Volunteer marks a peer that runs to mirror an archive. It expects no members and no open port.
 	Volunteer bool
 	// Dials limits the addresses that this peer connects to at a client's request, such as the origins
@@ -85,6 +89,9 @@ type Options struct {
 	Dials reach.Rule
 	// Traffic paces and counts the blocks that the node sends to outsiders. It may be nil.
 	Traffic *traffic.Meter
+	// Denies names the blocks that the node refuses to outsiders. It may be nil, and is not called
+	// before FollowState has found that the peer knows the rules.
+	Denies func(cid.Cid) bool
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
 	// CheckIPFS returns the errors in a node configuration. A change through the API is refused if it

@@ -64,8 +64,9 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		KeepCluster:    d.keepCluster,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Traffic:        d.traffic,
+		Denies:         d.deniesBlock,
 		CheckCold:      d.coldKeyCheck(),
-		CheckIPFS:      d.checkKuboSettings,
+		CheckIPFS:      config.CheckIPFSValues,
 		OnIPFSChange:   d.warnOfKuboSettings,
 		CloseTimeout:   c.ShutdownTimeout / 2,
 		Version:        version(),
@@ -75,6 +76,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		NoteFailure:    rpc.NoteFailure,
 		Fatal:          d.fatal,
 	}
+	o.PublicByDefault = c.IsPublicByDefault()
 	if o.Cold, err = d.coldOptions(); err != nil {
 		return err
 	}

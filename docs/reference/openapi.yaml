@@ -67,6 +67,8 @@ paths:
       summary: >-
         Pin and unpin many CIDs, one a line. Each line succeeds or fails by itself, and is answered
         in order.
+      parameters:
+        - { name: all-owners, in: query, description: "An administrator's unpins remove the claims of all accounts.", schema: { type: boolean } }
       requestBody:
         required: true
         content:
@@ -113,6 +115,24 @@ paths:
   /pins/{hash}/claims/own:
     parameters:
       - { name: hash, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: amend
+      summary: >-
+        Pin a CID with the parameters of `POST /pins/{hash}`. An existing claim of the caller keeps
+        the options that are left out, except the mode.
+      parameters:
+        - name: reset
+          in: query
+          description: >-
+            Options that go back to their defaults: `name`, `expiry`, `copies`, `peers` and
+            `meta-KEY`, separated by commas.
+          schema: { type: string }
+      responses:
+        "200":
+          description: The pin.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Pin" } }
+        "400": { $ref: "#/components/responses/Error" }
     delete:
       operationId: unpinOwn
       summary: >-
@@ -400,6 +420,8 @@ paths:
     post:
       operationId: changeName
       summary: Change a published name, in one step. `cid` creates it if there is none.
+      parameters:
+        - { name: force, in: query, schema: { type: boolean }, description: "Allow a version that ends a takedown, or has a warning of the kind `unprotected`." }
       requestBody:
         required: true
         content:
@@ -413,6 +435,7 @@ paths:
                 over: { type: string, description: "The CID that the caller expects to be current, or `nothing` for no version. If it is not, the status is 409." }
                 uploaded: { type: boolean, description: The caller has just uploaded the content. The name then replaces the caller's own pin of it if that expires within an hour. }
                 preview: { type: boolean, description: Keep the version without making it current. }
+                preview_spa: { type: boolean, description: Serve the preview as a single-page app. It sets `spa` when it becomes current. }
                 return: { type: string, description: "An earlier version to go back to: its CID, or `previous`, which marks the current one as `undone` and skips such versions." }
                 label: { type: string, description: The new label. The earlier one still leads here. }
                 title: { type: string }
@@ -737,7 +760,7 @@ paths:
                 s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
                 blocks_only: { type: boolean }
                 release: { type: boolean }
-                lost: { type: boolean, description: With `release` it forgets an adopted repository that is gone for good. }
+                lost: { type: boolean, description: "With `release` it gives up what the cluster lacks, or a repository that is gone for good." }
                 name: { type: string }
                 label: { type: string }
                 account: { type: string }
@@ -836,7 +859,7 @@ paths:
                 kind: { type: string, enum: [backup, check, prune, restore] }
                 from: { type: string, description: "For a check or a restore, as in /backups/snapshots." }
                 s3: { type: object, additionalProperties: { type: string } }
-                take_over: { type: boolean, description: Lets a backup continue after snapshots of another cluster. }
+                take_over: { type: boolean, description: "Lets a backup continue after snapshots of another cluster. Lets a restore replace the original cluster, instead of beginning a trial." }
                 purge: { type: boolean, description: "Lets a backup write all packs with unused blocks again, so that those expire." }
                 dry_run: { type: boolean, description: Makes a prune or a restore only report what it would do. }
                 snapshot: { type: string, description: "The start of an ID, for a restore. Absent: the latest." }
@@ -844,6 +867,7 @@ paths:
                 pins_only: { type: boolean }
                 only: { type: object, description: "One of name, bucket and pin.", additionalProperties: { type: string } }
                 unverified: { type: boolean, description: "Lets a restore use a snapshot that is stripped, forged, or of another secret." }
+                allow_public: { type: boolean, description: Lets a restore publish buckets that have become private since the snapshot. }
                 wait: { type: boolean, description: "Makes a restore respond only when the content has its minimum of copies, or with a failed job if it cannot get them." }
       responses:
         "200":
@@ -855,9 +879,29 @@ paths:
         "409": { $ref: "#/components/responses/Error" }
     delete:
       operationId: stopBackupJob
-      summary: Stop the running job. If none runs, stop the peers from fetching the content of a restore.
+      summary: Stop the running backup, check or prune.
+      parameters:
+        - { name: force, in: query, schema: { type: boolean }, description: Also abandon all restores. Content that the peers have not fetched stays missing. }
       responses:
         "204": { description: It is stopped. }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /backups/stop:
+    post:
+      operationId: stopBackup
+      summary: Like `DELETE /backups/jobs`, but no peer of any release abandons a restore without `force`.
+      parameters:
+        - { name: force, in: query, schema: { type: boolean } }
+      responses:
+        "204": { description: It is stopped. }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /backups/take-over:
+    post:
+      operationId: takeOver
+      summary: End the trial of a restore, so that this cluster replaces the original.
+      responses:
+        "204": { description: The cluster is no trial. }
         "409": { $ref: "#/components/responses/Error" }
   /backups/missing:
     post:
@@ -953,6 +997,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/RestoreForce"
         - $ref: "#/components/parameters/RestorePinsOnly"
+        - $ref: "#/components/parameters/RestoreTakeOver"
         - $ref: "#/components/parameters/RestoreDryRun"
         - $ref: "#/components/parameters/RestoreName"
         - $ref: "#/components/parameters/RestoreBucket"
@@ -977,6 +1022,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/RestoreForce"
         - $ref: "#/components/parameters/RestorePinsOnly"
+        - $ref: "#/components/parameters/RestoreTakeOver"
         - $ref: "#/components/parameters/RestoreName"
         - $ref: "#/components/parameters/RestoreBucket"
         - $ref: "#/components/parameters/RestorePin"
@@ -1229,6 +1275,8 @@ paths:
       operationId: setBucketKind
       summary: Make a bucket private, or put it on IPFS.
       description: New objects get the kind at once. The others are rewritten in the background, and `changing` shows the progress.
+      parameters:
+        - { name: collect, in: query, schema: { type: boolean }, description: "Collect garbage on all members after the rewriting. A bucket with objects becomes private only with it, and only for an administrator." }
       requestBody:
         required: true
         content:
@@ -1586,6 +1634,11 @@ components:
       in: query
       description: Restore the pins only. All other resources stay, and keep their content.
       schema: { type: boolean, default: false }
+    RestoreTakeOver:
+      name: take-over
+      in: query
+      description: Replace the original cluster. Otherwise the backup of another cluster begins a trial.
+      schema: { type: boolean }
     RestoreDryRun:
       name: dry-run
       in: query
@@ -1779,6 +1832,7 @@ components:
         check: { $ref: "#/components/schemas/BackupCheck" }
         job: { $ref: "#/components/schemas/BackupJob" }
         filling: { type: array, items: { $ref: "#/components/schemas/Filling" } }
+        trial: { type: boolean, description: The cluster is the trial of a restore. }
     Snapshot:
       type: object
       required: [id, taken, roots, bytes, written, lacking, complete]
@@ -1945,8 +1999,8 @@ components:
         text: { type: string }
         kind:
           type: string
-          description: Identifies the problem for programs. Missing for a mistake in one line of a rule file.
-          enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, follows_bucket, placeholder_host, unreadable_rules]
+          description: Identifies the problem for programs. Missing for most mistakes in one line of a rule file.
+          enum: [absolute_paths, gateway_paths, spa, empty, no_home_page, other_project, follows_bucket, placeholder_host, unreadable_rules, unprotected]
         breaks: { type: boolean, description: Publishing would break the website. }
     HostCertificate:
       type: object
@@ -2065,7 +2119,8 @@ components:
       type: object
       required: [cid]
       properties:
-        op: { type: string, enum: [pin, unpin], default: pin }
+        op: { type: string, enum: [pin, amend, unpin], default: pin }
+        reset: { type: array, items: { type: string }, description: "With `amend`; see that operation." }
         cid: { type: string }
         name: { type: string }
         mode: { type: string, enum: [recursive, direct] }
@@ -2171,6 +2226,7 @@ components:
         pins: { type: integer }
         removed: { type: integer }
         warning: { type: string, description: Names some of the unreadable records. }
+        trial: { type: boolean, description: "The cluster is a trial now, until `POST /backups/take-over`." }
         plan: { $ref: "#/components/schemas/RestorePlan" }
     RestorePlan:
       type: object
@@ -2305,6 +2361,7 @@ components:
             old_secret: { type: boolean, description: The backups still need a secret from before a rotation. }
             filling: { type: boolean, description: The holders are fetching the content of a restore. }
             unreadable: { type: boolean, description: A member cannot read the source of that restore. }
+            trial: { type: boolean, description: "The cluster is the trial of a restore, and makes no backups." }
         alerts:
           type: array
           description: Problems, the worst first.
@@ -2558,6 +2615,7 @@ components:
         for: { type: string, description: Name or ID of the account that it acts for. A new name makes an account. }
         max_pins: { type: integer, minimum: 1, nullable: true, description: The maximum number of the account's pins. }
         max_bytes: { type: integer, minimum: 1, nullable: true, description: The maximum total size of the account's pins. }
+        files: { type: boolean, description: "A token may change the shared `ipfs files`, and publish under the shared key `self`." }
         kind: { type: string, enum: [private, on-ipfs], description: The kind of the buckets that an S3 key creates. }
         objects_only: { type: boolean, description: "An S3 key may not create, change or delete buckets, or lift locks." }
         no_delete: { type: boolean, description: An S3 key may not delete objects either. }
@@ -2580,9 +2638,10 @@ components:
         token: { type: string, description: "Secret of a token, only when it is created." }
         bucket: { type: string, description: The only bucket that an S3 key may use. }
         kind: { type: string, enum: [private, on-ipfs], description: The kind of the buckets that an S3 key creates. }
-        default_kind: { type: string, description: "For a new S3 key, the setting s3.buckets." }
+        default_kind: { type: string, description: "For a new S3 key, the kind of new buckets unless the key has one." }
         objects_only: { type: boolean }
         no_delete: { type: boolean }
+        no_files: { type: boolean, description: "The token may not change the shared `ipfs files`, or publish under the shared key `self`." }
         secret: { type: string, description: The secret of a new S3 key. }
         endpoint: { type: string, description: The URL at which to use a new S3 key. }
         region: { type: string, description: The region in which to use a new S3 key. }
@@ -2613,6 +2672,7 @@ components:
         versioning: { type: string, enum: [Enabled, Suspended] }
         kind: { type: string, enum: [private, on-ipfs] }
         unchosen: { type: boolean, description: It is on IPFS because nobody has chosen its kind. }
+        omitted: { type: string, description: The key of one of the hidden objects that its website leaves out. }
         uncollected: { type: boolean, description: "It has become private, and the gateway serves its old blocks until POST /ipfs/gc succeeds on all members." }
         changing:
           type: object

@@ -68,8 +68,9 @@ type jobRequest struct {
 	PinsOnly bool        `json:"pins_only,omitempty"`
 	Only     restorePart `json:"only,omitzero"`
 
-	Unverified bool `json:"unverified,omitempty"`
-	Purge      bool `json:"purge,omitempty"`
+	Unverified  bool `json:"unverified,omitempty"`
+	AllowPublic bool `json:"allow_public,omitempty"`
+	Purge       bool `json:"purge,omitempty"`
 }
 
 // restorePart is the stored form of api.RestorePart.
@@ -86,6 +87,7 @@ type restoreResult struct {
 	Pins    int    `json:"pins"`
 	Removed int    `json:"removed"`
 	Warning string `json:"warning,omitempty"`
+	Trial   bool   `json:"trial,omitempty"`
 }
 
 // newJob returns the job for a request of the caller in ctx.
@@ -94,7 +96,8 @@ func newJob(ctx context.Context, r api.BackupRequest) *job {
 		Starter: authz.OwnerOf(ctx).Name,
 		jobRequest: jobRequest{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
 			DryRun: r.DryRun, IDPrefix: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
-			Only: restorePart(r.Only), Unverified: r.Unverified, Purge: r.Purge}}
+			Only: restorePart(r.Only), Unverified: r.Unverified, AllowPublic: r.AllowPublic,
+			Purge: r.Purge}}
 	if a := authz.ActionOf(ctx); a != nil {
 		j.Source = a.Source
 	}
@@ -124,7 +127,7 @@ func (j *job) toAPI() api.BackupJob {
 		Check: (*api.BackupCheck)(j.Check), ProblemCount: j.ProblemCount, Warning: j.Warning}
 	if r := j.Restored; r != nil {
 		shown.Restored = &api.Restored{Values: r.Values, Pins: r.Pins, Removed: r.Removed,
-			Warning: r.Warning}
+			Warning: r.Warning, Trial: r.Trial}
 	}
 	for _, p := range j.Problems {
 		shown.Problems = append(shown.Problems, api.BackupProblem(p))

@@ -32,13 +32,23 @@ func (b *Backups) routes() []access.Route {
 		{Pattern: "POST /backups/jobs", Row: start, Handle: b.serveJob},
 		{Pattern: "POST /backups/missing", Row: start, Handle: b.serveMissing},
 		{Pattern: "DELETE /backups/jobs", Row: stop, Handle: rest.NoContent(b.serveStop)},
+		{Pattern: "POST /backups/stop", Row: stop, Handle: rest.NoContent(b.serveStop)},
+		{Pattern: "POST /backups/take-over", Row: stop, Handle: rest.NoContent(b.serveTakeOver)},
 		{Pattern: "GET /backups/problems", Row: read, Handle: b.serveProblems, Forwarded: true},
 	}
 }
 
 func (b *Backups) serveStatus(r *http.Request) (any, error) { return b.Status(r.Context()) }
 
-func (b *Backups) serveStop(r *http.Request) error { return b.stop(r.Context()) }
+func (b *Backups) serveStop(r *http.Request) error {
+	force, err := rest.BoolParam(r, "force")
+	if err != nil {
+		return err
+	}
+	return b.stop(r.Context(), force)
+}
+
+func (b *Backups) serveTakeOver(r *http.Request) error { return b.takeOver(r.Context()) }
 
 func (b *Backups) serveSnapshots(r *http.Request) (any, error) {
 	var at api.BackupPlace
@@ -89,6 +99,9 @@ func (b *Backups) streamJob(w http.ResponseWriter, r *http.Request, body api.Bac
 				return err
 			}
 			return emit(planned)
+		}
+		if err := b.checkBeforeFinish(ctx, *j); err != nil {
+			return err
 		}
 		id, err := b.startWhenFree(ctx, j, emit)
 		if err != nil {

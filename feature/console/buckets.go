@@ -44,10 +44,11 @@ func (pg *bucketPages) routes() []route {
 // bucketsData is the input of the template that shows the list of buckets, or one folder of a
 // bucket.
 type bucketsData struct {
-	CanChange, CanMakeKeys bool
-	Done                   notice
-	Rows                   []objectRow
-	Mirrors                []mirrorCard // set only for tenants, because they have no overview
+	CanChange, IsAdmin bool
+	CanUpload          bool // to the open bucket
+	Done               notice
+	Rows               []objectRow
+	Mirrors            []mirrorCard // set only for tenants, because they have no overview
 
 	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
 	Copies        *api.CopyRange  // the bucket's own number of copies; nil for the cluster's default
@@ -77,7 +78,7 @@ func listingPath(c *call, b *buckets.Bucket) string {
 }
 
 // ForUploads reports whether the page shows a bucket that the console created for private uploads.
-func (d bucketsData) ForUploads() bool { return d.Bucket != nil && isPrivateUploadBucket(d.Bucket) }
+func (d bucketsData) ForUploads() bool { return d.Bucket != nil && d.Bucket.TakesPersonalFiles() }
 
 func (pg *bucketPages) bucketList(c *call) error {
 	all, err := pg.buckets.List(c.ctx)
@@ -85,7 +86,7 @@ func (pg *bucketPages) bucketList(c *call) error {
 		return err
 	}
 	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin),
-		CanMakeKeys: c.can(keysRoot, access.Admin)}
+		IsAdmin: c.can(keysRoot, access.Admin)}
 	for _, b := range all {
 		shown, err := b.ToAPIWithStatus(c.ctx)
 		if err != nil {
@@ -138,7 +139,8 @@ func (pg *bucketPages) bucketPage(c *call) error {
 func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
-	d.Bucket, d.State = b, b.ToAPI()
+	d.CanUpload = d.CanChange && takesUploads(c, b)
+	d.Bucket, d.State, d.IsAdmin = b, b.ToAPI(), c.can(keysRoot, access.Admin)
 	d.Prefix, d.Search = c.r.FormValue("prefix"), c.r.FormValue("q")
 	d.Breadcrumbs = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
 	if isOwnPrivateBucket(c, b) && !c.isTenant() {
@@ -234,10 +236,12 @@ func (pg *bucketPages) changeBucket(c *call) error {
 			return err
 		}
 		return c.redirectDone(next, "unshared")
-	case api.Private, api.OnIPFS:
+	case api.Private:
 		act.Action = buckets.SetKind
-		kind := buckets.Kind(c.r.FormValue("do"))
-		do = func(ctx context.Context) error { return b.SetKind(ctx, kind) }
+		do = b.Privatize
+	case api.OnIPFS:
+		act.Action = buckets.SetKind
+		do = func(ctx context.Context) error { return b.SetKind(ctx, buckets.OnIPFS) }
 	case "publish":
 		act.Action = buckets.PutBucketWebsite
 		do = b.Publish

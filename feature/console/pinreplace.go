@@ -22,7 +22,7 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 	}
 	for _, pl := range names {
 		if n := pl.name; n.Current().Target() == "/ipfs/"+old.Cid.String() && n.Gone == nil &&
-			mayManage(c, n.Account) {
+			mayManage(c, *n) {
 			if _, err := replaceItem(c, pl, "/"); err != nil {
 				return err
 			}
@@ -31,6 +31,9 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 	}
 	if err := pg.pins.checkEditable(c, old.Cid); err != nil {
 		return err
+	}
+	if err := pg.pins.MayUnpin(c.ctx, old.Cid); err != nil { // refuses before the upload
+		return pg.pins.explainRefusal(c, old.Cid, err)
 	}
 	asked, err := pg.pins.withRequestedCopies(c, old.Pin)
 	if err != nil {

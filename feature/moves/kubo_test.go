@@ -52,14 +52,24 @@ func kuboRepo(t *testing.T, name string) (dir, leaf string) {
 }
 
 func adoptRepository(t *testing.T, r *rig) {
-	partial, _ := kuboRepo(t, "left behind")
+	partial, served := kuboRepo(t, "left behind")
 	contains(t, r.finish(t, api.MoveRequest{From: partial, Release: true}).Error, "adopt it first")
 	r.expect(t, api.MoveRequest{From: partial, BlocksOnly: true}, counts{})
-	released := r.expect(t, api.MoveRequest{From: partial, Release: true}, counts{refused: 2})
-	contains(t, released.Problems, "not in the cluster", "/left behind")
-	contains(t, released.Notes, "keep it if you need")
+	refused := r.finish(t, api.MoveRequest{From: partial, Release: true})
+	contains(t, refused.Error, "nothing was released", "--lost")
+	contains(t, refused.Problems, "not in the cluster", "/left behind")
+	if !r.hasBlock(t, served) || refused.Bytes > 0 {
+		t.Errorf("a refused release has changed the store: %+v", refused)
+	}
+	released := r.expect(t, api.MoveRequest{From: partial, Release: true, Lost: true}, counts{})
+	contains(t, released.Notes, "lacks 2 items", "keep it if you need")
 
 	dir, leaf := kuboRepo(t, "adopted")
+	testkit.WriteTree(t, dir, map[string]string{"denylists/a/b.deny": "/ipfs/" + leaf + "\n"})
+	for _, q := range []api.MoveRequest{{From: dir}, {From: dir, BlocksOnly: true}} {
+		contains(t, r.finish(t, q).Error, "gateway.denylist_dir")
+	}
+	testkit.Must(t, os.Remove(dir+"/denylists/a/b.deny"))
 	want := counts{pins: 1, keys: 1, files: 1, settings: 1}
 	r.expect(t, api.MoveRequest{From: dir, DryRun: true}, want)
 	if r.hasBlock(t, leaf) {

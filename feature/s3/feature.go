@@ -31,7 +31,7 @@ type Options struct {
 	Uploads *upload.Budget // nil: no limit
 	Traffic *traffic.Meter // for anonymous reads; nil: no limit
 	Logger  *slog.Logger
-	// DefaultKind is for new buckets if neither the request nor the key chooses; it may be empty.
+	// DefaultKind is for new buckets if neither the request nor the key chooses; empty: private.
 	DefaultKind buckets.Kind
 }
 
@@ -47,9 +47,11 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
 		CheckCopies: p.CheckCopies, Sealer: p.Secrets(), Cold: ipfs.ColdReads(p.Node()),
-		DefaultKind: o.DefaultKind})
+		DefaultKind: o.DefaultKind,
+		Collect:     func(ctx context.Context) error { _, err := p.API().RepoGC(ctx); return err }})
 	p.Replicated().Quotas.SetInterimFinder(store.InterimPins)
 	o.Sites.UseBuckets(store.BucketOfSite)
+	o.Accounts.UsePrivateObjects(store.HasPrivateObjects)
 	links := shares.New(p.Replicated(), store, p.Now)
 	if !o.Listens {
 		return &Service{buckets: store, shares: links}, nil

@@ -2,6 +2,8 @@ package s3
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/underlay/underlay/api"
@@ -118,7 +120,21 @@ func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
-	if err := b.SetKind(r.Context(), buckets.Kind(body.Kind)); err != nil {
+	collect, err := rest.BoolParam(r, "collect")
+	switch {
+	case err != nil:
+	case !collect:
+		err = b.SetKind(r.Context(), buckets.Kind(body.Kind))
+		if errors.Is(err, buckets.ErrHasObjects) {
+			err = fmt.Errorf("%w. This request lacks collect=true; if it came from that command, "+
+				"upgrade the program", err)
+		}
+	case body.Kind == api.Private:
+		err = b.Privatize(r.Context())
+	default:
+		err = fault.Errorf(http.StatusBadRequest, "parameter collect: it is only for the kind private")
+	}
+	if err != nil {
 		return nil, err
 	}
 	return withCopies(r.Context(), b)

@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/shared/files/damage"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -81,7 +82,8 @@ func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarn
 	warnings = append(warnings, s.inspectPaths(ctx, folder, site.home)...)
 	warnings = append(warnings, s.inspectHosts(ctx, folder, site.home)...)
 	_, err = folder.Find(ctx, website.FallbackPage)
-	if hasFallback := err == nil; (hasFallback || site.isApp()) && !s.hasCatchAll(ctx, folder) {
+	hasFallback := err == nil
+	if !v.SPA && (hasFallback || site.isApp()) && !s.hasCatchAll(ctx, folder) {
 		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: api.WarnSPA,
 			Text: "this looks like a single-page app. If it has routes, a reload of one returns 404 " +
 				"until you mark it as such: underlay publish --spa"})
@@ -104,7 +106,10 @@ func (s *Sites) inspectRules(ctx context.Context, folder unixfs.Directory) []key
 		}
 		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
 			w := keys.SiteWarning{File: file, Line: m.Line, Text: fmt.Sprintf("%.200s", m.Reason)}
-			if m.Line == 0 {
+			switch {
+			case m.Exposes:
+				w.Kind = api.WarnUnprotected
+			case m.Line == 0:
 				w.Kind = api.WarnUnreadableRules
 			}
 			all = append(all, w)
@@ -130,19 +135,21 @@ func (s *Sites) readFile(ctx context.Context, folder unixfs.Directory, name stri
 	if err != nil {
 		return nil, err
 	}
-	reader, err := unixfs.NewDagReader(ctx, node, s.o.DAG)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reader, err := damage.Read(ctx, s.o.DAG, node, 0, limit)
 	if err != nil {
 		return nil, err
 	}
-	defer reader.Close()
-	return io.ReadAll(io.LimitReader(reader, limit))
+	return io.ReadAll(reader)
 }
 
 // publicWarnings converts stored warnings to the type of the API.
 func publicWarnings(stored []keys.SiteWarning) (public []api.Warning) {
 	for _, w := range stored {
 		public = append(public, api.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind,
-			Breaks: w.Kind == api.WarnEmpty || w.Kind == api.WarnUnreadableRules})
+			Breaks: w.Kind == api.WarnEmpty || w.Kind == api.WarnUnreadableRules ||
+				w.Kind == api.WarnUnprotected})
 	}
 	return public
 }

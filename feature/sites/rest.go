@@ -52,6 +52,11 @@ func (s *Sites) serveChange(r *http.Request) (any, error) {
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
+	force, err := rest.BoolParam(r, "force")
+	if err != nil {
+		return nil, err
+	}
+	body.Force = force
 	return s.Change(r.Context(), r.PathValue("name"), body)
 }
 

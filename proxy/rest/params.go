@@ -22,18 +22,19 @@ func badRequest(format string, args ...any) error {
 func parameters() []string {
 	return []string{
 		"after", "all-peers", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at",
-		"expire-in", "filter", "force", "format", "hash", "hidden",
+		"expire-in", "filter", "force", "format", "collect", "hash", "hidden",
 		"layout", "limit", "local", "mode", "name", "name-prefix", "no-pin", "nocopy", "origins",
 		"cid-profile", "pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
-		"shard-size", "since", "stream-channels", "type",
-		"name-roots", "no-pins", "user-allocations", "wrap-with-directory",
+		"shard-size", "since", "stream-channels", "take-over", "type",
+		"name-roots", "no-pins", "user-allocations", "wrap-with-directory", "all-owners",
 	}
 }
 
 // allParameters lists the parameters of all routes.
 func allParameters() []string {
-	return append(parameters(), "at", "base", "bucket", "cold", "meta-", "pin", member.Parameter)
+	return append(parameters(), "at", "base", "bucket", "cold", "meta-", "pin", "reset",
+		member.Parameter)
 }
 
 func cidParam(r *http.Request) (clusterapi.Cid, error) {
@@ -59,10 +60,10 @@ func pathParam(r *http.Request) (string, error) {
 }
 
 // localParam reports whether the request is for this peer alone.
-func localParam(r *http.Request) (bool, error) { return boolParam(r, "local") }
+func localParam(r *http.Request) (bool, error) { return BoolParam(r, "local") }
 
-// boolParam reads a boolean parameter; absent is false.
-func boolParam(r *http.Request, name string) (bool, error) {
+// BoolParam reads a boolean parameter; absent is false.
+func BoolParam(r *http.Request, name string) (bool, error) {
 	v := r.URL.Query().Get(name)
 	if v == "" {
 		return false, nil

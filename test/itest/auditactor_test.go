@@ -30,8 +30,9 @@ type actor struct {
 func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
 	t.Helper()
 	var token api.Grant
-	through.postFor(t, "/access/tokens",
-		fmt.Sprintf(`{"name": "audited", "for": %q, "scopes": [%s]}`, account, scopes), &token)
+	through.postFor(t, "/access/tokens", fmt.Sprintf(
+		`{"name": "audited", "for": %q, "scopes": [%s], "files": %t}`, account, scopes,
+		scopes == `"add", "pin"` || scopes == `"admin"`), &token)
 	own := *through
 	own.http = newClient()
 	own.http.Transport = bearerTransport{own.http.Transport, token.Token}
@@ -39,11 +40,11 @@ func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
 		return http.ErrUseLastResponse
 	}
 	a := &actor{Peer: &own, account: token.Account, tokenID: token.ID}
+	terms := `"kind": "on-ipfs", "scopes": [` + scopes + `]`
 	if strings.HasPrefix(scopes, `"publish:`) {
-		scopes = `"read"`
+		terms = `"scopes": ["read"]`
 	}
-	through.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q, "scopes": [%s]}`, account, scopes),
-		&a.key)
+	through.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q, %s}`, account, terms), &a.key)
 	return a
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -64,7 +63,8 @@ func TestKuboAndCurlShareTheRate(t *testing.T) {
 	}
 }
 
-// Members replicate beyond both limits. A stock kubo is refused, and continues after a refill.
+// Members replicate beyond both limits, and despite a rule. A stock kubo is refused, and continues
+// after a refill. It never gets a denied block.
 func TestBitswapSpendsTheAllowance(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--peers", "2", "--config",
@@ -95,28 +95,12 @@ func TestBitswapSpendsTheAllowance(t *testing.T) {
 	}
 	p.limitTraffic(t, "monthly", "1GB")
 	testkit.Must(t, pin.Wait())
-}
 
-// The replicated settings for kubo's Bitswap server neither lift a limit nor stop a peer.
-func TestKubosBitswapServerBesideALimit(t *testing.T) {
-	t.Parallel()
-	const setting = "Internal.Bitswap.TaskWorkerCount"
-	c := Start(t, "--peers", "2")
-	limited, other := c.Peers[0], c.Peers[1]
-	limited.limitTraffic(t, "rate", "1MB")
-	_, err := limited.post(limited.API+"/api/v0/config?json=true&arg="+setting+"&arg=8", "")
-	if err == nil || !strings.Contains(err.Error(), "would bypass traffic.rate") {
-		t.Errorf("the change through the limited peer: %v", err)
+	c.shell().must("deny", "add", testkit.BlockCID("denied"))
+	denied := c.add(p, []byte("denied"), "cid-version=1")
+	Eventually(t, time.Minute, func() error { return other.hasDAG(denied) })
+	if k.command("block", "stat", "--timeout=1s", denied).Run() == nil {
+		t.Error("kubo has got a denied block")
 	}
-	other.setKubo(t, setting, "8")
-	limited.awaitWarnings(t, setting)
-
-	c.Stop(limited)
-	c.Stop(other)
-	c.RestartReady(limited, other)
-	limited.awaitWarnings(t, setting, setting)
-	limited.limitTraffic(t, "rate", "2MB") // would be refused with kubo's server
-	reload(t, other, "has started with kubo's Bitswap server", func(s map[string]any) {
-		set(s, "traffic", "rate", "1MB")
-	})
+	k.run("block", "stat", "--timeout=1m", c.add(p, []byte("allowed"), "cid-version=1"))
 }

@@ -1,7 +1,6 @@
 package itest
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -31,15 +30,15 @@ func (cl *commandLine) sparesOtherFiles() {
 		syscall.Mkfifo(filepath.Join(cl.dir, "pipe"), 0o600)); err != nil {
 		cl.t.Fatal(err)
 	}
-	cl.expect(2, "is not a backup", "backup", "precious")
-	cl.expect(2, "is not a backup", "backup", "pipe")
+	cl.expect(2, "is not a backup", "backup", "--state-only", "precious")
+	cl.expect(2, "is not a backup", "backup", "--state-only", "pipe")
 	cl.expect(2, "is not a report", "diag", "precious")
 	cl.expect(1, "is not a backup", "restore", "precious")
-	cl.expect(1, "open nodir: no such file", "backup", "nodir/")
-	cl.expect(0, "saved", "backup", "pins")
-	cl.expect(0, "saved", "backup", "blank")
-	cl.expect(0, "saved NO content", "backup", "pins.zst")
-	cl.expect(0, "saved", "backup", "pins.zst")
+	cl.expect(1, "open nodir: no such file", "backup", "--state-only", "nodir/")
+	cl.expect(0, "saved", "backup", "--state-only", "pins")
+	cl.expect(0, "saved", "backup", "--state-only", "blank")
+	cl.expect(0, "saved", "backup", "--state-only", "pins.zst")
+	cl.expect(0, "saved", "backup", "--state-only", "pins.zst")
 	if got, err := os.ReadFile(file); err != nil || string(got) != content {
 		cl.t.Errorf("the file has %q, %v", got, err)
 	}
@@ -50,14 +49,7 @@ func (cl *commandLine) seesRepair(c *Cluster, p *Peer) {
 	content := testkit.Noise(77, 5000)
 	cid := c.add(p, content, "cid-version=1")
 	Eventually(cl.t, time.Minute, func() error { return p.PinnedOn(cid, 3) })
-	packs, _ := filepath.Glob(filepath.Join(p.dir, "data", "ipfs", "packs", "*.car"))
-	for _, pack := range packs {
-		raw, err := os.ReadFile(pack)
-		if at := bytes.Index(raw, content); at >= 0 {
-			err = flipBit(pack, int64(at), 1)
-		}
-		c.must(nil, err)
-	}
+	c.rot(p, content)
 	cl.expect(0, "1, 1 repaired", "verify", "--repair", p.Name)
 	Eventually(cl.t, time.Minute, func() error {
 		return contains(cl.must("status"), "has repaired 1 damaged block")
@@ -77,7 +69,7 @@ func (cl *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 		return nil
 	})
 	Eventually(cl.t, time.Minute, func() error { return contains(cl.must("status"), warning) })
-	cl.expect(0, warning, "backup", "pins")
+	cl.expect(0, warning, "backup", "--state-only", "pins")
 	change := func(settings map[string]any) { set(settings, "cluster", "secret", secret) }
 	changeSettings(t, stopped, change)
 	for _, p := range c.Peers {
@@ -88,7 +80,7 @@ func (cl *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 	cl.expect(0, "may join", "peers", "add", stopped.ID)
 	c.RestartReady(stopped)
 	Eventually(cl.t, time.Minute, func() error {
-		if out := cl.run("", "backup", "pins"); out.code != 0 ||
+		if out := cl.run("", "backup", "--state-only", "pins"); out.code != 0 ||
 			strings.Contains(out.stderr, "warning") {
 			return fmt.Errorf("backup: %+v", out)
 		}
@@ -104,5 +96,12 @@ func (cl *commandLine) findsNewToken(t *testing.T, p *Peer) {
 		reload(t, p, "changed=[api.admin_token_file]",
 			func(settings map[string]any) { set(settings, "api", "admin_token_file", file) })
 		cl.expect(0, p.Name, "status")
+		Eventually(t, time.Minute, func() error {
+			out := strings.Join(strings.Fields(cl.must("status")), " ")
+			if strings.Contains(out, "api.admin_token differs: one value on "+p.Name+";") != (file != "") {
+				return fmt.Errorf("with the token file %q, the status is: %s", file, out)
+			}
+			return nil
+		})
 	}
 }

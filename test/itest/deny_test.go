@@ -82,7 +82,7 @@ func TestDeny(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "backup")
-	u.must("backup", file)
+	u.must("backup", "--state-only", file)
 	if out := u.must("deny", "rm", cid, "/ipns/example.org/a"); !strings.HasPrefix(out,
 		"no longer denied: "+cid+"\n") {
 		t.Errorf("deny rm: %q", out)
@@ -147,7 +147,8 @@ func denyPublishedPage(t *testing.T, c *Cluster, cl *commandLine) {
 		code, status  int // the status of the page afterwards
 	}{
 		{"names set --host=old.test shop", "", 0, 200},
-		{"names set --host=shop.test shop", "--host=old.test,shop.test shop", 0, 200},
+		{"names set --host=shop.test shop", "--host=old.test,shop.test, or add --force", 1, 200},
+		{"names set --force --host=shop.test shop", "", 0, 200},
 		{"names set --host=old.test,SHOP.test shop", "", 0, 200},
 		{"deny add https://shop.test/typo.html", "no file or folder", 0, 200},
 		{"deny add https://shop.test/b/index.html", "no file or folder", 0, 200},

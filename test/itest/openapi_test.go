@@ -72,6 +72,8 @@ func TestOpenAPI(t *testing.T) {
 		{"allocations", http.MethodGet, "/allocations?after=nonsense", "", 400},
 		{"claims", http.MethodGet, "/pins/" + InlineCID("described") + "/claims", "", 200},
 		{"claims", http.MethodGet, "/pins/" + InlineCID("not pinned") + "/claims", "", 404},
+		{"amend", http.MethodPost, "/pins/" + InlineCID("described") + "/claims/own", "", 200},
+		{"amend", http.MethodPost, "/pins/" + InlineCID("described") + "/claims/own?reset=x", "", 400},
 		{"unpinOwn", http.MethodDelete, "/pins/" + InlineCID("described") + "/claims/own", "", 200},
 		{"unpinOwn", http.MethodDelete, "/pins/" + InlineCID("described") + "/claims/own", "", 404},
 		{"bulk", http.MethodPost, "/pins", pins, 200},
@@ -212,6 +214,9 @@ func backupExamples(t *testing.T, c *Cluster) []example {
 		{"runMissingJob", http.MethodPost, "/backups/missing", `{"force":true}`, 400},
 		{"runMissingJob", http.MethodPost, "/backups/missing", `{"kind":"prune"}`, 400},
 		{"stopBackupJob", http.MethodDelete, jobs, "", 409},
+		{"stopBackup", http.MethodPost, "/backups/stop", "", 409},
+		{"stopBackup", http.MethodPost, "/backups/stop?force=banana", "", 400},
+		{"takeOver", http.MethodPost, "/backups/take-over", "", 204},
 		{"snapshots", http.MethodPost, "/backups/snapshots", "{}", 200},
 		{"snapshots", http.MethodPost, "/backups/snapshots", `{"from":"relative"}`, 400},
 		{"backups", http.MethodGet, "/backups", "", 200},
@@ -220,7 +225,7 @@ func backupExamples(t *testing.T, c *Cluster) []example {
 
 // s3Examples creates a bucket, and returns examples for the routes about buckets and their keys.
 func s3Examples(c *Cluster) []example {
-	c.must(c.Peers[0].Do(http.MethodPost, c.Peers[0].API+"/ui/buckets?name=photos"))
+	c.must(c.Peers[0].Do(http.MethodPost, c.Peers[0].API+"/ui/buckets?name=photos&kind=on-ipfs"))
 	return []example{
 		{"makeS3Key", http.MethodPost, "/access/s3keys", `{"id": "old", "secret": "long enough"}`, 201},
 		{"makeS3Key", http.MethodPost, "/access/s3keys", `{"id": "old"}`, 400},

@@ -61,6 +61,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"AddNamesItsPins", testAddNamesItsPins},
 		{"ChosenNameWins", testChosenNameWins},
 		{"LateFailures", testLateFailures},
+		{"ReadsOfADamagedFile", testReadsOfADamagedFile},
 		{"TreeThroughStockClients", testTreeThroughStockClients},
 		{"CollectionsDuringUploads", testCollectionsDuringUploads},
 		{"RESTAddOfShards", testRESTAddOfShards},
@@ -84,6 +85,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"PublishPins", testPublishPins},
 		{"LoopsShowSignsOfLife", testLoopsShowSignsOfLife},
 		{"LongListOfManyFiles", testLongListOfManyFiles},
+		{"OnlyMeNeedsASignIn", testOnlyMeNeedsASignIn},
 	})
 }
 

@@ -20,16 +20,20 @@ type slips struct {
 	shop     claimant
 }
 
-// A repeated unpin of an own claim removes nothing else, and a mass unpin can be undone.
+// A repeated unpin removes no claim of another account, a repeated pin erases no option, and a mass
+// unpin can be undone.
 func TestSlips(t *testing.T) {
 	t.Parallel()
 	s := slips{site: startSite(t, 3, newDirectory(t))}
 	s.operator = s.Others(s.Leader())[0]
 	s.admin, s.shop = s.user(s.operator), newClaimant(t, s.operator, "shop")
-	s.admin.expect(0, "underlay verify --repair", "copies", "1")
+	s.admin.expect(0, "content is lost with the disk", "copies", "1")
 	s.admin.must("copies", "2")
 	s.repeatOwnUnpins()
 	s.undoMassUnpin()
+	s.repeatUnpins()
+	s.pinAgain(s.admin, s.operator, 2)
+	s.printStates()
 
 	other := startSite(t, 1, newDirectory(t))
 	other.user(other.Peers[0]).says("restore --missing "+filepath.Join(s.admin.dir, "state.backup"),
@@ -92,7 +96,7 @@ func (s slips) undoMassUnpin() {
 	s.pin(s.operator, shared, "name=before")
 	s.must(s.shop.RequestPin(requested, "request"))
 	s.pin(s.operator, content, "name=brief&expire-in=4s&replication=-1")
-	s.admin.must("backup", "state.backup")
+	s.admin.must("backup", "--state-only", "state.backup")
 	s.backUp(s.operator)
 	Eventually(s.t, time.Minute, func() error {
 		if names := s.claimNames(content); names != "content" {
@@ -101,7 +105,7 @@ func (s slips) undoMassUnpin() {
 		return nil
 	})
 
-	s.admin.must("pin", "rm", content, shared, shared, requested)
+	s.admin.must("pin", "rm", "--all-owners", content, shared, requested)
 	s.awaitCollected(content)
 	later := InlineCID("later")
 	s.pin(s.operator, later, "name=later")

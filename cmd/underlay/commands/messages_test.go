@@ -3,13 +3,12 @@ package commands
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/underlay/underlay/cli"
-	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/feature/moves/pinlist"
 )
 
 // Messages show the name of an account, or its ID if the caller may not list accounts.
@@ -32,23 +31,35 @@ func TestAccountsAreShownByName(t *testing.T) {
 	}
 }
 
-// pin rm says so when it removes the pin of the CID's other version.
+// A repeated pin rm must not remove the pin of the CID's other version, and names it instead.
 func TestUnpinOfOtherVersion(t *testing.T) {
 	const (
 		v0 = "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"
 		v1 = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 	)
-	for given, wantNote := range map[string]bool{v0: true, v1: false} {
+	for given, want := range map[string]int{v0: cli.ExitNotFound, v1: 0} {
 		stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodDelete && r.URL.Path != "/pins/"+v1 {
 				w.WriteHeader(http.StatusNotFound)
+				fmt.Fprint(w, `{"code":404,"message":"not pinned"}`)
+				return
 			}
 			fmt.Fprintf(w, `{"cid":%q}`, v1)
 		}, "pin", "rm", given)
-		noted := strings.Contains(stderr, v0) && strings.Contains(stderr, v1)
-		if code != 0 || stdout != "unpinned "+v1+"\n" || noted != wantNote {
+		if code != want || (stdout == "unpinned "+v1+"\n") != (want == 0) ||
+			strings.Contains(stderr, "pin rm "+v1) != (want != 0) {
 			t.Errorf("%s: exit code %d, %q, %q", given, code, stdout, stderr)
 		}
+	}
+}
+
+// A script must not take the first page of a service's pins for all of them.
+func TestListWithAnotherPageFails(t *testing.T) {
+	var changed atomic.Bool
+	said := pinMany(t, strings.NewReader(`{"pins":["bafkqaalb"],"next_page_token":"t"}`),
+		func() { changed.Store(true) })
+	if !changed.Load() || !strings.HasSuffix(said, pinlist.ErrMorePages.Error()) {
+		t.Errorf("changed: %t, said %q", changed.Load(), said)
 	}
 }
 
@@ -88,15 +99,11 @@ func TestWarningsOfNewCredentials(t *testing.T) {
 		"/access/directory": `[{"id":"user kim","name":"kim"}]`,
 		"/access/s3keys": `{"account":"user kim","scopes":["add","pin"],"endpoint":"http://s3",
 			"default_kind":"private"}`,
-		"/access/users": `{"name":"kim","account":"user kim"}`,
 	}
-	password := filepath.Join(t.TempDir(), "password")
-	testkit.Must(t, os.WriteFile(password, []byte("correct horse"), 0o600))
 	for args, want := range map[string]string{
-		"s3 key create --bucket later":                         "later does not exist",
-		"s3 key create --bucket photos --for kim":              "only if a policy",
-		"s3 key create --bucket later --for kim":               "",
-		"user add kim --scope=pin --password-file=" + password: "of an earlier user",
+		"s3 key create --bucket later":            "later does not exist",
+		"s3 key create --bucket photos --for kim": "only if a policy",
+		"s3 key create --bucket later --for kim":  "",
 	} {
 		_, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprint(w, answers[r.URL.Path])

@@ -20,6 +20,8 @@ const (
 	siteNotes = space.Bucket + "/publish/"
 	ruleNotes = space.Bucket + "/expire/"
 	kindNotes = space.Bucket + "/rewrite/"
+	// collectNotes ask for a garbage collection after the rewriting.
+	collectNotes = space.Bucket + "/collect/"
 )
 
 const (
@@ -49,9 +51,12 @@ func (s *Store) LeaderTasks() []leadertask.Task {
 	rewriting.Every, rewriting.Paced = quietPeriod/10, true
 	return []leadertask.Task{
 		rewriting,
+		s.onNotes("collect after buckets go private", loops.Long, collectNotes,
+			(*Bucket).collectOldBlocks),
 		s.onNotes("publish buckets", loops.Long, siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", loops.Long, ruleNotes, (*Bucket).expire),
-		{Name: "tidy buckets", Limit: loops.Long, First: time.Minute, Every: time.Hour, Do: s.cleanUp},
+		{Name: "tidy buckets", Limit: loops.Long, First: time.Minute, Every: time.Hour, Do: s.cleanUp,
+			Begin: func() { s.checkedSites.Store(false) }},
 	}
 }
 
@@ -140,6 +145,9 @@ func (s *Store) cleanUp(ctx context.Context) (more bool, err error) {
 	for from := all; ; {
 		next, err := s.o.State.ValuesBetween(ctx, from, all+endOfPrefix, 1)
 		if err != nil || len(next) == 0 {
+			if err == nil && failure == nil {
+				s.checkedSites.Store(true)
+			}
 			return false, errors.Join(failure, err)
 		}
 		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
@@ -166,8 +174,11 @@ func (b *Bucket) cleanUp(ctx context.Context) error {
 			return err
 		}
 	}
-	if now.Site.Problem == "" {
+	if now.Site.Problem != "" {
+		return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
+	}
+	if b.s.checkedSites.Load() {
 		return nil
 	}
-	return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
+	return now.withdrawHidden(ctx)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
@@ -22,6 +23,7 @@ type Site struct {
 	On      bool   `json:"on,omitempty"`      // the name follows the bucket
 	IPNS    string `json:"ipns,omitempty"`    // finds the name even if it was renamed
 	Problem string `json:"problem,omitempty"` // why the last change was not published
+	Omitted string `json:"omitted,omitempty"` // the key of one of the hidden objects
 }
 
 // Website returns the name that the bucket was published under.
@@ -55,7 +57,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 	}
 	authz.Describe(ctx, "publish the bucket %s", b.Name)
 	err = b.Change(ctx, func(s *Settings) error {
-		s.Site = Site{On: true, IPNS: name.IPNS}
+		s.Site = Site{On: true, IPNS: name.IPNS, Omitted: s.Site.Omitted}
 		if config != "" {
 			s.Documents[SiteConfig] = config
 		}
@@ -115,11 +117,11 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	})
 }
 
-// publish builds a folder of the objects, and makes it the current version of the given name. It
-// refuses a name that is being served but is not yet the bucket's website, unless it already shows
-// that folder, as it may after an interrupted request.
+// publish builds a folder of the objects that are not hidden, and makes it the current version of
+// the given name. It refuses a name that is being served but is not yet the bucket's website,
+// unless it already shows that folder, as it may after an interrupted request.
 //
-// Building the folder takes time. If the name is taken down meanwhile, it stays down.
+// It brings back only a name that was down before the website was turned on.
 func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api.Name, error) {
 	d := b.s.builds.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
@@ -128,29 +130,34 @@ func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api
 		return api.Name{}, err
 	}
 	defer release()
-	root := d.root
+	root, omitted := d.root, d.omitted
 	b.s.builds.put(b.ID, d)
 	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
 	if foreign && as.Current().Cid != root.String() {
 		return api.Name{}, inUse(as)
 	}
-	address, change := as.IPNS, api.NameRequest{Cid: root.String()}
+	// Objects go public one by one, so refusing the rules that arrive later would protect nothing.
+	address, change := as.IPNS, api.NameRequest{Cid: root.String(), Force: true}
 	if address == "" {
 		address, change.Over = parse.Label(b.Name), api.OverNothing
 	}
 	commit := b.s.o.Sites.Change
-	if as.IPNS != "" && as.Gone == nil {
+	if as.IPNS != "" && (as.Gone == nil || b.Site.On && as.IPNS == b.Site.IPNS) {
 		commit = b.s.o.Sites.ChangeIfUp
 	}
 	name, err := commit(b.asOwner(ctx), address, change)
-	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
+	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict &&
+		!errors.Is(err, trial.ErrTrial) {
 		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
 			"administrator can hand it over with \"underlay names give\"", address)
 	}
 	if err != nil {
 		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
 	}
-	return name, nil
+	if omitted == b.Site.Omitted {
+		return name, nil
+	}
+	return name, b.setSite(authz.AsSideEffect(ctx), func(s *Site) { s.Omitted = omitted })
 }
 
 // Unpublish takes the bucket's website down. The published name keeps its versions.
@@ -159,7 +166,7 @@ func (b *Bucket) Unpublish(ctx context.Context) error {
 		return err
 	}
 	authz.Describe(ctx, "stop publishing the bucket %s", b.Name)
-	return b.setSite(ctx, func(s *Site) { s.On, s.Problem = false, "" })
+	return b.setSite(ctx, func(s *Site) { *s = Site{IPNS: s.IPNS} })
 }
 
 func (b *Bucket) takeDown(ctx context.Context) error {

@@ -3,7 +3,6 @@ package sitescli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -61,7 +60,8 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 		"as a single-page app needs; lasts until --spa=false")
 	flags.StringVar(&o.profile, api.ParamCIDProfile, "", "give this version the CIDs of this "+
 		"`profile`: "+api.CIDProfile2025+" or "+api.CIDProfile2015)
-	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
+	flags.BoolVarP(&o.yes, "yes", "y", false, "publish even an empty version, or one that may "+
+		"break the website, expose protected files or end a takedown")
 	cli.SetMainFlags(cmd, "", "name", "spa", "preview")
 	return g.WriteCommand(cmd, o.run)
 }
@@ -122,8 +122,15 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, api.OverNothing)
 	}
 	// Send the single-page application setting only if it changes, because that may need more rights.
-	if o.flags.Changed("spa") && o.spa != existing.SPA {
+	switch {
+	case !o.flags.Changed("spa") || o.spa == existing.SPA:
+	case o.spa && o.preview && isLive(existing):
+		change.PreviewSPA = true
+	default:
 		change.SPA = &o.spa
+	}
+	if err := cmp.Or(checkPreview(existing, change), o.refuseTakenDown(existing)); err != nil {
+		return err
 	}
 	change.Uploaded = change.Cid == ""
 	if change.Uploaded {
@@ -132,7 +139,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 			return err
 		}
 	}
-	n, err := o.checkAndPublish(ctx, s, name, change)
+	n, err := o.checkAndPublish(ctx, s, name, change, isLive(existing))
 	if err != nil {
 		dropUpload(ctx, s, name, change)
 		return err
@@ -146,21 +153,21 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	return s.Result(n, address, address)
 }
 
-// checkAndPublish asks the peer to check a change of a name, and then applies the change. If the
-// peer cannot check in advance, the warnings are printed afterwards.
+// checkAndPublish asks the peer to check a change of a name, and then applies the change. live says
+// whether the name has a current version.
 func (o *publishOptions) checkAndPublish(ctx context.Context, s *cli.Session, name string,
-	change api.NameRequest) (api.Name, error) {
-	warnings, unchecked := s.API.CheckName(ctx, name, change)
+	change api.NameRequest, live bool) (api.Name, error) {
+	warnings, err := check(ctx, s, name, change, live)
+	if err != nil {
+		return api.Name{}, err
+	}
 	showWarnings(s, warnings)
-	if err := o.confirm(ctx, s, warnings); err != nil {
+	if change.Force, err = o.confirm(ctx, s, warnings); err != nil {
 		return api.Name{}, err
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
 	if err != nil {
 		return n, cli.PrefixError(name, err)
-	}
-	if unchecked != nil {
-		s.Note("this version was not checked first: %v", unchecked)
 	}
 	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w api.Warning) bool {
 		return slices.ContainsFunc(warnings, func(shown api.Warning) bool {
@@ -177,15 +184,4 @@ func showWarnings(s *cli.Session, warnings []api.Warning) {
 			s.Warn("warning: %s", cli.Printable(w.String()))
 		}
 	}
-}
-
-// confirm asks the user on a terminal before publishing a version that would break the website.
-func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
-	warnings []api.Warning) error {
-	in, ok := s.Terminal()
-	if !ok || o.yes || !slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Breaks }) {
-		return nil
-	}
-	fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")
-	return cli.ReadYes(ctx, in)
 }

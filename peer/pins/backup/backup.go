@@ -24,9 +24,12 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/parse"
@@ -63,6 +66,8 @@ type header struct {
 	Seal    []byte    `json:"seal,omitempty"`
 	// Used is Source.Used. Releases before 0.6 neither write nor read it.
 	Used map[string]uint64 `json:"used,omitempty"`
+	// Private is Source.Private. Releases before 0.9 neither write nor read it.
+	Private bool `json:"private,omitempty"`
 }
 
 // Value is a value that the peers share under a key.
@@ -105,6 +110,9 @@ type Summary struct {
 	Sorted    bool      // by the bytes of the CIDs
 	Taken     time.Time // zero for a stock export
 	Holders   Holders   // empty for a stock export, which has no sizes
+	// Members are those of the cluster that wrote the file, if its header lists them.
+	Members []peer.ID
+	Private bool // see Source
 }
 
 // Source is the content of a new backup. Values and Pins call their argument for each item, in
@@ -115,6 +123,8 @@ type Source struct {
 	Used   map[string]uint64 // the measured use of each member in bytes, by its ID
 	Values func(func(Value) error) error
 	Pins   func(func(Pin) error) error
+
+	Private bool // the writing peer stays out of the public IPFS network
 }
 
 // Write writes a backup.
@@ -123,7 +133,8 @@ func Write(w io.Writer, s Source) error {
 	sum := sha256.New()
 	lines := json.NewEncoder(io.MultiWriter(out, sum))
 	end := footer{Pins: new(0)}
-	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal, Used: s.Used})
+	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal, Used: s.Used,
+		Private: s.Private})
 	if err == nil {
 		err = s.Values(func(v Value) error {
 			end.Values++
@@ -230,7 +241,13 @@ func (r *reader) header(line []byte) error {
 	}
 	r.summary.Taken = h.Taken
 	r.summary.Seal = h.Seal
+	r.summary.Private = h.Private
 	r.used = h.Used
+	for _, text := range slices.Sorted(maps.Keys(h.Used)) {
+		if id, err := peer.Decode(text); err == nil {
+			r.summary.Members = append(r.summary.Members, id)
+		}
+	}
 	r.add(line)
 	return nil
 }
