@@ -28,13 +28,14 @@ func replacements() []replacement {
 		{"S3 put with versioning", v.createVersionedObject, v.putNew, v.readObject},
 		{"S3 multipart upload", v.createObject, v.completeUpload, v.readObject},
 		{"S3 copy", v.createObject, v.copyObject, v.readObject},
-		{"bucket becomes private", v.createObject, v.makePrivate, v.readPrivate},
 		{"pin update", v.createPin, v.updatePin, v.readPin},
 		{"underlay pin update --unpin", v.createPin, v.updatePinByCommand, v.readPin},
 		{"name with one version", nameKeeping(1), v.changeName, v.readName},
 		{"name with several versions", nameKeeping(5), v.changeName, v.readName},
 		{"ipfs name publish", nameKeeping(1), v.publishRecord, v.readName},
 		{"pinning request", v.createRequest, v.replaceRequest, v.readPin},
+		// This comes last, because it ends with a collection, which removes unpinned uploads.
+		{"bucket becomes private", v.createObject, v.makePrivate, v.readPrivate},
 	}
 }
 
