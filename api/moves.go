@@ -62,6 +62,8 @@ type S3Access struct {
 	Key      string `json:"key,omitempty"`
 	Secret   string `json:"secret,omitempty"`
 	Session  string `json:"session,omitempty"`
+	// BucketInHost sends the requests to BUCKET.HOST, instead of HOST/BUCKET. It needs Endpoint.
+	BucketInHost bool `json:"bucket_in_host,omitempty"`
 }
 
 // MoveStatus describes an adoption or an export. In a dry run, the numbers say what would happen.

@@ -19,6 +19,7 @@ type Backup struct {
 	S3Endpoint                       weburl.URL
 	S3Region, S3Key                  string
 	S3Secret                         Secret
+	S3BucketInHost                   bool
 }
 
 func (b *Backup) rows() []Setting {
@@ -43,6 +44,8 @@ func (b *Backup) rows() []Setting {
 		live(&b.S3Key, "backup.s3_key", "", checkPrintable,
 			"ID of the key for the bucket; empty: the machine's AWS credentials, such as its role."),
 		live(&b.S3Secret, "backup.s3_secret", "", nil, "Secret of that key."),
+		live(&b.S3BucketInHost, "backup.s3_bucket_in_host", "false", nil,
+			"Send the requests of backups to BUCKET.HOST, and not to HOST/BUCKET."),
 	}
 }
 
@@ -65,5 +68,5 @@ func rateProblem(text string) string {
 
 func (b Backup) place() place {
 	return place{section: "backup", setting: "backup.to", name: b.To, endpoint: b.S3Endpoint,
-		region: b.S3Region, key: b.S3Key, secret: b.S3Secret}
+		region: b.S3Region, key: b.S3Key, secret: b.S3Secret, bucketInHost: b.S3BucketInHost}
 }

@@ -11,12 +11,13 @@ import (
 
 // place has the settings of a directory, or of a prefix in a bucket, that the peer writes to.
 type place struct {
-	section     string // has the settings s3_*
-	setting     string // the path of name
-	name        string // a path, or s3://BUCKET/PREFIX; empty: none
-	endpoint    weburl.URL
-	region, key string
-	secret      Secret
+	section      string // has the settings s3_*
+	setting      string // the path of name
+	name         string // a path, or s3://BUCKET/PREFIX; empty: none
+	endpoint     weburl.URL
+	region, key  string
+	secret       Secret
+	bucketInHost bool
 }
 
 // placeProblem returns the check of a place's name, for a section with the settings s3_*.
@@ -52,8 +53,13 @@ func (p place) check(fs *faults, dataDir string) {
 		fs.note(s3+"secret", "and "+s3+"key must be set together")
 	case p.endpoint != "" && p.key == "":
 		fs.note(s3+"endpoint", "needs "+s3+"key; the machine's credentials go only to AWS")
-	case string(p.endpoint)+p.region+p.key != "" && !strings.HasPrefix(p.name, "s3://"):
+	case (string(p.endpoint)+p.region+p.key != "" || p.bucketInHost) &&
+		!strings.HasPrefix(p.name, "s3://"):
 		fs.note(p.setting, "must be s3://BUCKET/PREFIX for the settings "+s3+"*")
+	case p.bucketInHost:
+		if err := p.endpoint.CheckBucketInHost(p.bucket()); err != nil {
+			fs.note(s3+"bucket_in_host", err.Error())
+		}
 	}
 }
 

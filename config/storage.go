@@ -18,6 +18,7 @@ type Storage struct {
 	S3Endpoint      weburl.URL
 	S3Region, S3Key string
 	S3Secret        Secret
+	S3BucketInHost  bool
 }
 
 const defaultColdMax = "10TB"
@@ -38,6 +39,8 @@ func (s *Storage) rows() []Setting {
 			"Space for this peer's content with storage.cold; storage.max then bounds only the disk."),
 		fixed(&s.S3Endpoint, "storage.s3_endpoint", "", optional(urlProblem),
 			"URL of the S3 service of storage.cold; empty: AWS."),
+		fixed(&s.S3BucketInHost, "storage.s3_bucket_in_host", "false", nil,
+			"Send requests to BUCKET.HOST instead of HOST/BUCKET, as some S3 services require."),
 		fixed(&s.S3Region, "storage.s3_region", "", checkPrintable, "Region of that bucket."),
 		fixed(&s.S3Key, "storage.s3_key", "", checkPrintable,
 			"ID of the key for that bucket; empty: the machine's AWS credentials, such as its role."),
@@ -53,7 +56,7 @@ func checkSize(fs *faults, path, text string) {
 
 func (s Storage) place() place {
 	return place{section: "storage", setting: "storage.cold", name: s.Cold, endpoint: s.S3Endpoint,
-		region: s.S3Region, key: s.S3Key, secret: s.S3Secret}
+		region: s.S3Region, key: s.S3Key, secret: s.S3Secret, bucketInHost: s.S3BucketInHost}
 }
 
 func (c Config) checkCold(fs *faults) {

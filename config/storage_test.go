@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -65,6 +66,29 @@ func TestColdSettings(t *testing.T) {
 		}
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s\ngives %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestBucketInHost(t *testing.T) {
+	for section, setting := range map[string]string{"storage": "cold", "backup": "to"} {
+		for _, c := range []struct{ place, endpoint, want string }{
+			{"s3://my-bucket/p", "https://s3.example.org:9000", ""},
+			{"s3://my-bucket/p", "", section + ".s3_bucket_in_host: needs the endpoint"},
+			{"s3://my-bucket/p", "http://10.0.0.1:9000", "is an address"},
+			{"s3://my-bucket/p", "http://[::1]:9000", "is an address"},
+			{"s3://my.bucket/p", "https://s3.example.org", "lower-case letters"},
+			{"s3://My_Bucket/p", "https://s3.example.org", "lower-case letters"},
+			{"/mnt/a", "", "must be s3://BUCKET/PREFIX"},
+		} {
+			text := fmt.Sprintf("%s: {%s: '%s', s3_bucket_in_host: true", section, setting, c.place)
+			if c.endpoint != "" {
+				text += ", s3_key: k, s3_secret: s, s3_endpoint: '" + c.endpoint + "'"
+			}
+			_, err := loadFile(t, text+"}")
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("%s} gives %v, want %q", text, err, c.want)
+			}
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (d *daemon) coldOptions() (_ *packs.ColdOptions, err error) {
 	}
 	o := &packs.ColdOptions{Place: cold.New(cold.Options{Place: s.Cold, Data: d.conf.DataDir,
 		S3: api.S3Access{Endpoint: string(s.S3Endpoint), Region: s.S3Region, Key: s.S3Key,
-			Secret: string(s.S3Secret)}})}
+			Secret: string(s.S3Secret), BucketInHost: s.S3BucketInHost}})}
 	if d.lookup == nil { // a test without an environment
 		return o, nil
 	}

@@ -137,7 +137,7 @@ func (d *daemon) backupsOptions() (backups.Options, error) {
 func backupSettings(c config.Backup) backups.Settings {
 	s := backups.Settings{To: c.To, Every: c.Every, CheckEvery: c.CheckEvery,
 		S3: api.S3Access{Endpoint: string(c.S3Endpoint), Region: c.S3Region, Key: c.S3Key,
-			Secret: string(c.S3Secret)},
+			Secret: string(c.S3Secret), BucketInHost: c.S3BucketInHost},
 		Keep: repository.Retention{Last: c.KeepLast, Daily: c.KeepDaily, Monthly: c.KeepMonthly}}
 	s.ScheduledRate, s.RequestedRate = c.Rates()
 	return s

@@ -757,7 +757,7 @@ paths:
                 gateways: { type: array, items: { type: string } }
                 nodes: { type: array, items: { type: string } }
                 token: { type: string, description: The token for the source service or cluster. }
-                s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
+                s3: { type: object, description: "endpoint, region, key, secret and session.", properties: { bucket_in_host: { type: boolean, description: Send requests to BUCKET.HOST. } }, additionalProperties: { type: string } }
                 blocks_only: { type: boolean }
                 release: { type: boolean }
                 lost: { type: boolean, description: "With `release` it gives up what the cluster lacks, or a repository that is gone for good." }
@@ -825,7 +825,7 @@ paths:
               additionalProperties: false
               properties:
                 from: { type: string, description: "An absolute path or s3://BUCKET/PREFIX. Absent: the setting `backup.to`." }
-                s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
+                s3: { type: object, description: "endpoint, region, key, secret and session.", properties: { bucket_in_host: { type: boolean, description: Send requests to BUCKET.HOST. } }, additionalProperties: { type: string } }
       responses:
         "200":
           description: The snapshots.

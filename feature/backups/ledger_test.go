@@ -167,7 +167,13 @@ func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
 
 func TestRequestsThatWouldBeIgnoredAreRefused(t *testing.T) {
 	place := func(from string) api.BackupPlace { return api.BackupPlace{From: from} }
+	inHost := func(endpoint string) api.BackupPlace {
+		return api.BackupPlace{From: "s3://bucket", S3: api.S3Access{Endpoint: endpoint,
+			BucketInHost: true}}
+	}
 	for r, valid := range map[api.BackupRequest]bool{
+		{Kind: api.JobCheck, BackupPlace: inHost("https://s3.example.org")}: true,
+		{Kind: api.JobCheck, BackupPlace: inHost("http://10.0.0.1")}:        false,
 		{Kind: api.JobRestore, Unverified: true, BackupPlace: place("/to")}: true,
 		{Kind: api.JobBackup, TakeOver: true}:                               true,
 		{Kind: "copy"}:                                                      false,

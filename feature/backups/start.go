@@ -62,6 +62,9 @@ func checkPlace(p api.BackupPlace) error {
 		return fault.Errorf(http.StatusBadRequest,
 			"from must be an absolute path or s3://BUCKET/PREFIX")
 	}
+	if err := folder.CheckAccess(p.From, p.S3); err != nil {
+		return fault.Errorf(http.StatusBadRequest, "%v", err)
+	}
 	return nil
 }
 

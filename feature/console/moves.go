@@ -61,7 +61,7 @@ func readMove(c *call) (m api.MoveRequest, err error) {
 		BlocksOnly: field("repo") == "blocks", Release: field("repo") == "release",
 		Name: field("name"), Label: field("label"), Account: field("account"),
 		S3: api.S3Access{Endpoint: field("endpoint"), Region: field("region"), Key: field("key"),
-			Secret: field("secret")}}
+			Secret: field("secret"), BucketInHost: field("bucket_in_host") != ""}}
 	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()
 		raw, _ := io.ReadAll(file) // reading never fails, because the file is in memory

@@ -81,6 +81,9 @@ func check(r api.MoveRequest) error {
 			return fmt.Errorf("nodes: %q is not a multiaddress that ends with /p2p/ID", node)
 		}
 	}
+	if err := folder.CheckAccess(cmp.Or(r.To, r.From), api.S3Access(r.S3)); err != nil {
+		return err
+	}
 	switch {
 	case r.S3.Endpoint != "" && !isWeb(r.S3.Endpoint):
 		return errors.New("s3.endpoint: must be a URL such as https://s3.example.org")

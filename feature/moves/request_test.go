@@ -31,6 +31,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{request{List: "x", Gateways: []string{"g.example"}}, "gateways:"},
 		{request{List: "x", Nodes: []string{"/dns/n.example/tcp/4001"}}, "nodes:"},
 		{request{From: "s3://b", S3: api.S3Access{Endpoint: "s3.example"}}, "s3.endpoint:"},
+		{request{From: "s3://bucket", S3: api.S3Access{BucketInHost: true}}, "s3.bucket_in_host:"},
 		{request{From: dir, Lost: true}, "lost requires release"},
 		{request{From: dir, Release: true}, "not a kubo repository"},
 		{request{From: dir, BlocksOnly: true}, "not a kubo repository"},

@@ -16,7 +16,9 @@ import (
 
 	cloud "github.com/underlay/underlay/internal/aws"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/webget"
+	"github.com/underlay/underlay/internal/weburl"
 )
 
 // Bucket is a folder in an S3 bucket.
@@ -29,9 +31,24 @@ type Bucket struct {
 	onThrottle     func(why error)
 }
 
+// CheckAccess fails if the bucket of a place cannot be reached in the requested way.
+func CheckAccess(place string, access api.S3Access) error {
+	if !access.BucketInHost {
+		return nil
+	}
+	bucket, _, _ := strings.Cut(strings.TrimPrefix(place, "s3://"), "/")
+	if err := weburl.URL(access.Endpoint).CheckBucketInHost(bucket); err != nil {
+		return fmt.Errorf("s3.bucket_in_host: %w", err)
+	}
+	return nil
+}
+
 // openBucket returns the folder s3://BUCKET/PREFIX.
 func openBucket(ctx context.Context, place string, with Options) (*Bucket, error) {
 	access := with.S3
+	if err := CheckAccess(place, access); err != nil {
+		return nil, err
+	}
 	o := s3.Options{Region: cmp.Or(access.Region, "us-east-1")}
 	own := access.Endpoint == "" && access.Key == ""
 	if own {
@@ -44,7 +61,7 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 		}
 	}
 	if access.Endpoint != "" {
-		o.BaseEndpoint, o.UsePathStyle = &access.Endpoint, true
+		o.BaseEndpoint, o.UsePathStyle = &access.Endpoint, !access.BucketInHost
 	}
 	if access.Key != "" {
 		o.Credentials = credentials.NewStaticCredentialsProvider(access.Key, access.Secret,

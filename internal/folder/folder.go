@@ -90,6 +90,8 @@ type Access struct {
 	Key      string `json:"key,omitempty"`
 	Secret   string `json:"secret,omitempty"`
 	Session  string `json:"session,omitempty"`
+
+	BucketInHost bool `json:"bucket_in_host,omitempty"`
 }
 
 // Open returns the folder at a path, or at s3://BUCKET/PREFIX. The folder need not exist.

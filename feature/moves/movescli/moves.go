@@ -170,10 +170,19 @@ func withMove(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
 	})
 }
 
+// envBucketInHost is the setting s3_bucket_in_host for the buckets that commands name. AWS's tools
+// have no such variable.
+const envBucketInHost = "UNDERLAY_BUCKET_IN_HOST"
+
 // S3Access returns the S3 endpoint, region and credentials from the usual AWS variables.
 func S3Access(ctx context.Context, s *cli.Session) (api.S3Access, error) {
 	endpoint, err := aws.S3EndpointOfEnvironment(ctx)
+	text := cmp.Or(cli.Getenv(s.Lookup, envBucketInHost), "false")
+	if text != "true" && text != "false" {
+		return api.S3Access{}, fmt.Errorf("%s must be true or false, is %q", envBucketInHost, text)
+	}
 	env := func(name string) string { return cli.Getenv(s.Lookup, "AWS_"+name) }
 	return api.S3Access{Endpoint: endpoint, Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")),
-		Key: env("ACCESS_KEY_ID"), Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}, err
+		Key: env("ACCESS_KEY_ID"), Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN"),
+		BucketInHost: text == "true"}, err
 }
