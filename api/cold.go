@@ -73,5 +73,6 @@ const (
 	StoreInUse   = "in_use"        // a member uses it
 	StoreUnused  = "unused"        // it is of this cluster, and no member uses it
 	StoreForeign = "other_cluster" // another cluster wrote it
-	StoreUnknown = "unknown"       // its cluster is unknown, or a member that is down may use it
+	StoreRecent  = "recently_used" // no member uses it, but a peer has in the last three hours
+	StoreUnknown = "unknown"       // it lacks its marker or token, or a member that is down may use it
 )

@@ -13,7 +13,8 @@ func (c *Client) ColdStores(ctx context.Context) (api.ColdStores, error) {
 }
 
 // RemoveColdStore deletes a store that no member uses. Without force, one that was used in the last
-// eight days is refused with [api.CodeNeedsForce].
+// eight days is refused with [api.CodeNeedsForce]. One that was used in the last three hours is
+// always refused.
 func (c *Client) RemoveColdStore(ctx context.Context, id string, force bool) error {
 	return c.do(ctx, route("DELETE /cold/{}", id).flag("force", force))
 }

@@ -36,10 +36,10 @@ func (d *daemon) coldOptions() (_ *packs.ColdOptions, err error) {
 	if d.lookup == nil { // a test without an environment
 		return o, nil
 	}
-	if text := cli.Getenv(d.lookup, envColdRound); text != "" {
-		if o.Round, err = time.ParseDuration(text); err != nil || o.Round <= 0 {
-			return nil, fmt.Errorf("%s must be a duration such as 2s, is %q", envColdRound, text)
-		}
+	if o.Round, err = d.coldRound(); err != nil {
+		return nil, err
+	}
+	if o.Round != cold.DefaultRound {
 		d.logger.Warn("cold packs are deleted early, as only tests may ask", "variable", envColdRound)
 	}
 	if text := cli.Getenv(d.lookup, envColdPackSize); text != "" {
@@ -50,6 +50,20 @@ func (d *daemon) coldOptions() (_ *packs.ColdOptions, err error) {
 		o.PackSize = int64(size)
 	}
 	return o, nil
+}
+
+// coldRound returns the time of a round. After an error that is the default.
+func (d *daemon) coldRound() (time.Duration, error) {
+	if d.lookup == nil || cli.Getenv(d.lookup, envColdRound) == "" {
+		return cold.DefaultRound, nil
+	}
+	text := cli.Getenv(d.lookup, envColdRound)
+	round, err := time.ParseDuration(text)
+	if err != nil || round <= 0 {
+		return cold.DefaultRound, fmt.Errorf("%s must be a duration such as 2s, is %q", envColdRound,
+			text)
+	}
+	return round, nil
 }
 
 var errOwnS3 = errors.New("storage.s3_key is a key of this cluster's own S3, which would keep " +
@@ -78,7 +92,8 @@ func (d *daemon) coldKeyCheck() func(context.Context) error {
 
 // openColdStores adds the stores in the members' places to the overview and to the metrics.
 func (d *daemon) openColdStores() {
-	o := coldstores.Options{Members: d.peer, State: d.peer.Replicated(),
+	round, _ := d.coldRound() // coldOptions refuses a wrong value
+	o := coldstores.Options{Members: d.peer, State: d.peer.Replicated(), Round: round,
 		Cluster: d.peer.ColdCluster, Overview: d.overview.Overview, Latest: d.overview.Latest}
 	if own := d.peer.Options().Cold; own != nil {
 		o.Place = own.Place

@@ -1120,7 +1120,7 @@ paths:
       summary: Delete a store that no member uses. All members must answer, and every pin must have a copy.
       parameters:
         - { name: store, in: path, required: true, schema: { type: string }, description: The store's ID. }
-        - { name: force, in: query, schema: { type: boolean }, description: "Delete it even if it was used in the last eight days, or does not name its cluster." }
+        - { name: force, in: query, schema: { type: boolean }, description: "Delete it even if it was used in the last eight days, or its state is `unknown`. A store that was used in the last three hours is never deleted." }
       responses:
         "204": { description: The store is deleted. }
         "400": { $ref: "#/components/responses/Error" }
@@ -2293,7 +2293,7 @@ components:
       properties:
         id: { type: string }
         place: { type: string }
-        state: { type: string, enum: [in_use, unused, other_cluster, unknown], description: "`unknown`: it does not name its cluster, or a member that is down may use it." }
+        state: { type: string, enum: [in_use, recently_used, unused, other_cluster, unknown], description: "`recently_used`: no member uses it, but a peer has in the last three hours. `unknown`: it does not name its cluster or its last use, or a member that is down may use it." }
         peer: { type: string, description: "The members that use the store, or else the peer that wrote it." }
         packs: { type: integer }
         bytes: { type: integer }

@@ -2,9 +2,10 @@
 // no member uses. It serves "underlay cold", and adds the alerts of cold packs to the overview.
 //
 // Promise: a store is removed only while every member answers and names another store as its own,
-// and every pin has a copy. A trial removes none, because the original cluster's stores look like
-// its own. Without a request, the places are listed once a day and after a change of the members'
-// stores, and only by the leader.
+// and every pin has a copy. Another cluster with the same secret marks its stores like this one.
+// A store whose token is under three rounds old is therefore neither called unused nor removed, and
+// a trial removes none. Without a request, the places are listed once a day and up to twice after a
+// change of the members' stores, and only by the leader.
 //
 // Start reading at [Stores.List]; remove.go has the refusals, and alerts.go the alerts.
 package coldstores
@@ -39,6 +40,9 @@ const (
 	searchEvery = 24 * time.Hour
 	// listTimeout bounds the listing of one place.
 	listTimeout = 30 * time.Minute
+	// idleRounds is the age of a token from which its disk counts as stopped. It allows for a failed
+	// renewal, and for clocks that differ by a round.
+	idleRounds = 3
 )
 
 // Options configure the Stores.
@@ -47,6 +51,7 @@ type Options struct {
 	State   records.State
 	Place   *cold.Place   // of this peer; nil: it has none
 	Cluster func() string // returns the name that marks this cluster's stores
+	Round   time.Duration // how often a running disk replaces its token
 	// Overview makes an overview. Latest returns the last one, or the zero value.
 	Overview func(context.Context) (api.Overview, error)
 	Latest   func() api.Overview
@@ -67,6 +72,9 @@ type Stores struct {
 type search struct {
 	at    time.Time
 	inUse []string
+	// changed says that the members' stores differ from those of the search before.
+	changed bool
+	pause   time.Duration // until the next search
 }
 
 // storeInfo is the form of a cold.StoreInfo between members.
@@ -155,7 +163,7 @@ func (s *Stores) listPlaces(ctx context.Context, o api.Overview) (l listing) {
 				found.member.Cold.Place, found.err))
 		}
 		for _, info := range found.stores {
-			l.add(describe(info, found.member.Cold.Place, s.o.Cluster(), o), idOf(found.member))
+			l.add(s.describe(info, found.member.Cold.Place, o), idOf(found.member))
 		}
 	}
 	slices.SortFunc(l.stores, func(a, b foundStore) int {
@@ -215,21 +223,29 @@ func byPlace(o api.Overview) [][]api.PeerOverview {
 }
 
 // describe returns a store with the member or the cluster that uses it.
-func describe(info storeInfo, place, cluster string, o api.Overview) api.ColdStore {
+func (s *Stores) describe(info storeInfo, place string, o api.Overview) api.ColdStore {
 	store := api.ColdStore{ID: info.ID, Place: place, Peer: info.Peer, Packs: info.Packs,
 		Bytes: info.Bytes, Active: info.LastToken}
 	switch users := usersOf(o, info.ID); {
 	case len(users) > 0:
 		store.State, store.Peer = api.StoreInUse, strings.Join(users, ", ")
-	case info.Cluster != "" && info.Cluster != cluster:
+	case info.Cluster != "" && info.Cluster != s.o.Cluster():
 		store.State = api.StoreForeign
-	case info.Cluster == "" || o.Answering() < len(o.Peers):
+	case s.isRecent(info.LastToken):
+		store.State = api.StoreRecent
+	case info.Cluster == "" || info.LastToken.IsZero() || o.Answering() < len(o.Peers):
 		store.State = api.StoreUnknown
 	default:
 		store.State = api.StoreUnused
 	}
 	return store
 }
+
+// idlePeriod is how long after its last token a store may still have a running disk.
+func (s *Stores) idlePeriod() time.Duration { return idleRounds * s.o.Round }
+
+// isRecent reports whether a token may be of a running disk. That includes one from the future.
+func (s *Stores) isRecent(token time.Time) bool { return time.Since(token) < s.idlePeriod() }
 
 // usersOf names the members whose last report has a store.
 func usersOf(o api.Overview, store string) (names []string) {
@@ -261,7 +277,9 @@ func (s *Stores) Task() leadertask.Task {
 		First: checkEvery, Every: checkEvery,
 		Do: func(ctx context.Context) (more bool, err error) {
 			if o := s.o.Latest(); s.beginSearch(o) {
-				s.publish(ctx, s.listPlaces(ctx, o)) // the members' own alerts name the failures
+				l := s.listPlaces(ctx, o)
+				s.publish(ctx, l) // the members' own alerts name the failures
+				s.endSearch(l)
 			}
 			return false, nil
 		}}
@@ -270,7 +288,7 @@ func (s *Stores) Task() leadertask.Task {
 // beginSearch reports whether a search is due, and records its start. It waits while the result
 // could not be complete.
 func (s *Stores) beginSearch(o api.Overview) bool {
-	now := search{at: time.Now()}
+	now := search{at: time.Now(), pause: searchEvery}
 	for _, p := range o.Peers {
 		if !p.Answers() || p.Cold != nil && p.Cold.Doubt != "" {
 			return false
@@ -281,10 +299,21 @@ func (s *Stores) beginSearch(o api.Overview) bool {
 	}
 	slices.Sort(now.inUse)
 	last := s.search.Load()
-	if len(now.inUse) == 0 ||
-		last != nil && slices.Equal(last.inUse, now.inUse) && now.at.Sub(last.at) < searchEvery {
+	now.changed = last == nil || !slices.Equal(last.inUse, now.inUse)
+	if len(now.inUse) == 0 || !now.changed && now.at.Sub(last.at) < last.pause {
 		return false
 	}
 	s.search.Store(&now)
 	return true
+}
+
+// endSearch schedules one early search for the store of a peer that has just left. A store that
+// stays recent has a running disk, and is not worth more listings.
+func (s *Stores) endSearch(l listing) {
+	last := *s.search.Load()
+	isRecent := func(f foundStore) bool { return f.State == api.StoreRecent }
+	if last.changed && slices.ContainsFunc(l.stores, isRecent) {
+		last.at, last.pause = time.Now(), s.idlePeriod()
+		s.search.Store(&last)
+	}
 }

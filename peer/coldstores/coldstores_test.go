@@ -2,6 +2,8 @@ package coldstores
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +11,8 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/ipfs/cold"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // healthy returns a cluster whose members a, b and c have the stores A, B and C in one bucket.
@@ -46,22 +50,39 @@ func TestClusterMayNeedAStore(t *testing.T) {
 	}
 }
 
+func hourlyStores() *Stores {
+	return &Stores{o: Options{Round: time.Hour, Cluster: func() string { return "ours" }}}
+}
+
 func TestStoreWithoutAMember(t *testing.T) {
-	now := time.Now()
+	const noToken = 0
+	s, now := hourlyStores(), time.Now()
 	for _, row := range []struct {
 		cluster       string
 		age           time.Duration
+		state         string
 		plain, forced api.ErrorCode
 	}{
-		{"ours", quietPeriod, "", ""},
-		{"ours", quietPeriod - time.Hour, api.CodeNeedsForce, ""},
-		{"ours", -time.Hour, api.CodeNeedsForce, ""},
-		{"", quietPeriod, api.CodeNeedsForce, ""},
-		{"theirs", quietPeriod, api.CodeConflict, api.CodeConflict},
+		{"ours", quietPeriod, api.StoreUnused, "", ""},
+		{"ours", quietPeriod - time.Hour, api.StoreUnused, api.CodeNeedsForce, ""},
+		{"ours", 3 * time.Hour, api.StoreUnused, api.CodeNeedsForce, ""},
+		{"ours", 170 * time.Minute, api.StoreRecent, api.CodeConflict, api.CodeConflict},
+		{"ours", -5 * time.Hour, api.StoreRecent, api.CodeConflict, api.CodeConflict},
+		{"ours", noToken, api.StoreUnknown, api.CodeNeedsForce, ""},
+		{"", time.Hour, api.StoreRecent, api.CodeConflict, api.CodeConflict},
+		{"", quietPeriod, api.StoreUnknown, api.CodeNeedsForce, ""},
+		{"theirs", quietPeriod, api.StoreForeign, api.CodeConflict, api.CodeConflict},
 	} {
-		info := storeInfo{ID: "X", Cluster: row.cluster, LastToken: now.Add(-row.age)}
+		info := storeInfo{ID: "X", Cluster: row.cluster}
+		if row.age != noToken {
+			info.LastToken = now.Add(-row.age)
+		}
+		store := s.describe(info, "/p", healthy())
+		if store.State != row.state {
+			t.Errorf("%+v: got the state %s", row, store.State)
+		}
 		for force, want := range map[bool]api.ErrorCode{false: row.plain, true: row.forced} {
-			err := checkStore(describe(info, "/p", "ours", healthy()), force, now)
+			err := s.checkStore(store, force, now)
 			got := httperr.CodeOf(err)
 			if err != nil && got == "" {
 				got = api.CodeOfStatus(httperr.Status(err))
@@ -69,6 +90,34 @@ func TestStoreWithoutAMember(t *testing.T) {
 			if got != want {
 				t.Errorf("%+v, force %v: %v", row, force, err)
 			}
+		}
+	}
+}
+
+// The member that deletes looks at the token itself, whoever asks.
+func TestMemberKeepsAStoreWithARecentToken(t *testing.T) {
+	const id = "0123456789abcdef"
+	const pack = id + "/packs/" + id + id + ".car"
+	now := time.Now()
+	old := now.Add(-4 * time.Hour)
+	for name, row := range map[string]struct {
+		named, modified time.Time
+		kept            bool
+	}{
+		"a running disk":             {now, now, true},
+		"its clock is slow":          {old, now, true},
+		"the volume's clock is slow": {now, old, true},
+		"a stopped disk":             {old, old, false},
+	} {
+		s, dir := hourlyStores(), t.TempDir()
+		s.o.Place = cold.New(cold.Options{Place: dir})
+		token := fmt.Sprintf("%s/tokens/%d-%s", id, row.named.Unix(), id)
+		testkit.WriteTree(t, dir, map[string]string{token: "", pack: "pack"})
+		testkit.Must(t, os.Chtimes(filepath.Join(dir, token), row.modified, row.modified))
+		_, err := s.removeInOwnPlace(t.Context(), removal{id})
+		_, missing := os.Stat(filepath.Join(dir, pack))
+		if (missing == nil) != row.kept || strings.Contains(fmt.Sprint(err), "try again at") != row.kept {
+			t.Errorf("%s: the removal returns %v, and a look at the pack %v", name, err, missing)
 		}
 	}
 }
@@ -93,12 +142,14 @@ func TestEachBucketIsListedOnce(t *testing.T) {
 
 func TestSearchesAreRare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var s Stores
+		s := hourlyStores()
+		var found listing
 		expect := func(what string, o api.Overview, period time.Duration, want int) {
 			t.Helper()
 			got := 0
 			for range period / checkEvery {
 				if s.beginSearch(o) {
+					s.endSearch(found)
 					got++
 				}
 				<-time.After(checkEvery)
@@ -113,7 +164,10 @@ func TestSearchesAreRare(t *testing.T) {
 		o.Peers[2].Error = "down"
 		expect("a member is down", o, time.Hour, 0)
 		o.Peers = o.Peers[:2]
-		expect("it is removed", o, time.Hour, 1)
+		found.stores = []foundStore{{ColdStore: api.ColdStore{State: api.StoreRecent}}}
+		expect("it is removed", o, 3*time.Hour, 1)
+		expect("its store may be idle", o, time.Minute, 1)
+		expect("its store stays in use", o, 23*time.Hour, 0)
 	})
 }
 

@@ -26,11 +26,20 @@ func (s *Stores) removeInOwnPlace(ctx context.Context, r removal) (struct{}, err
 	if s.o.Place == nil {
 		return struct{}{}, errNoPlace
 	}
+	// The caller's listing may be minutes old, and a caller of release 0.8 ignores recent tokens.
+	token, err := s.o.Place.LastToken(ctx, r.Store)
+	if err != nil {
+		return struct{}{}, err
+	}
+	if s.isRecent(token) {
+		return struct{}{}, s.recentError(token, time.Now())
+	}
 	return struct{}{}, s.o.Place.RemoveStore(ctx, r.Store)
 }
 
-// Remove deletes a store that no member uses. Without force it refuses a store that was in use
-// recently, or whose cluster is unknown. An interrupted removal may be repeated.
+// Remove deletes a store that no member uses. It refuses a store that may have a running disk.
+// Without force it also refuses one that was in use within quietPeriod, or whose state is unknown.
+// An interrupted removal may be repeated.
 func (s *Stores) Remove(ctx context.Context, id string, force bool) error {
 	if err := s.removeEverywhere(ctx, id, force); err != nil {
 		return fmt.Errorf("remove the cold store %s: %w", id, err)
@@ -56,7 +65,7 @@ func (s *Stores) removeEverywhere(ctx context.Context, id string, force bool) er
 			errors.New("no place has it; \"underlay cold ls\" lists the stores"))
 	}
 	for _, f := range copies {
-		if err := checkStore(f.ColdStore, force, time.Now()); err != nil {
+		if err := s.checkStore(f.ColdStore, force, time.Now()); err != nil {
 			return err
 		}
 	}
@@ -110,17 +119,32 @@ func whyNeeded(o api.Overview, id string) string {
 	return ""
 }
 
+// recentError refuses a store with a recent token, and says when to retry.
+func (s *Stores) recentError(token, now time.Time) error {
+	used := human.Ago(token, now)
+	if token.After(now) {
+		used = "at a time that this peer's clock has not reached"
+	}
+	retry := token.Add(s.idlePeriod() + time.Second).UTC().Format(time.RFC3339)
+	return httperr.With(http.StatusConflict, fmt.Errorf("a peer used it %s, and may still run, "+
+		"also in another cluster with the same secret; if that peer has stopped, try again at %s",
+		used, retry))
+}
+
 // checkStore refuses a store that another disk may need.
-func checkStore(store api.ColdStore, force bool, now time.Time) error {
+func (s *Stores) checkStore(store api.ColdStore, force bool, now time.Time) error {
 	switch {
 	case store.State == api.StoreForeign:
 		return httperr.With(http.StatusConflict,
 			errors.New("it belongs to another cluster; remove it through that one"))
+	case store.State == api.StoreRecent:
+		return s.recentError(store.Active, now)
 	case force:
 		return nil
 	case store.State == api.StoreUnknown:
 		return httperr.NeedsForce(
-			errors.New("it does not name its cluster; use --force if it is of this one"))
+			errors.New("it does not name its cluster or its last use; use --force if it is of this " +
+				"cluster, and no peer uses it"))
 	case now.Sub(store.Active) < quietPeriod:
 		return httperr.NeedsForce(fmt.Errorf("a peer used it %s, and that peer or a snapshot of its "+
 			"disk may still need it; wait until it has been unused for eight days, or use --force",

@@ -136,6 +136,18 @@ func (c *coldCluster) emptyDisk() {
 	c.removeStore(old)
 }
 
+// removeOnceIdle removes a store as soon as its token is three rounds old.
+func (c *coldCluster) removeOnceIdle(store string) {
+	c.t.Helper()
+	Eventually(c.t, coldWait, func() error {
+		out := c.user.run("", "cold", "rm", "--force", store)
+		if out.code != 0 {
+			return errors.New(out.stderr)
+		}
+		return nil
+	})
+}
+
 // removeStore checks that the operator learns of a store without a member, and can remove only it.
 func (c *coldCluster) removeStore(store string) {
 	c.t.Helper()

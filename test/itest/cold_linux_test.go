@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
 )
@@ -77,14 +78,15 @@ func (f largeFile) expectAt(t *testing.T, p *Peer) {
 }
 
 // Three peers with disks of 1 GiB keep two copies of 10 GiB in MinIO, lose one disk, and read
-// everything back. Packs, rounds and storage.max have their defaults. It needs 30 GB in TMPDIR.
+// everything back. Packs and storage.max have their defaults. It needs 30 GB in TMPDIR.
 func TestTenGibibytesOnSmallDisks(t *testing.T) {
 	needDisks(t)
 	const files = 5
 	size := int64(testkit.EnvInt(t, "UNDERLAY_COLD_MIB", 10<<10)) << 20
 	dir := t.TempDir()
 	disks := makeDisks(t, dir, 1<<30)
-	c := withColdPlace(t, Start(t, "--dir", dir, "--config", settingsFile(t,
+	pace := ColdPace{Round: 30 * time.Second, PackSize: packs.MaxPackSize}
+	c := withColdPlace(t, StartCold(t, pace, "--dir", dir, "--config", settingsFile(t,
 		"cluster: {replication_min: 2, replication_max: 2}\nstorage: {max: 90%, "+
 			placeAtMinIO(t)+"}")))
 	c.awaitWell()
@@ -114,9 +116,7 @@ func TestTenGibibytesOnSmallDisks(t *testing.T) {
 	step("read without " + lost.Name)
 
 	c.rejoin(lost)
-	Eventually(t, coldWait, func() error { // before its successor needs the room
-		return contains(c.user.run("", "cold", "rm", "--force", store).stdout, "removed")
-	})
+	c.removeOnceIdle(store) // before its successor needs the room
 	Eventually(t, 30*time.Minute, func() error { return lost.heldBy(files, 2) })
 	step("copied again")
 

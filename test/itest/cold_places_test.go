@@ -52,7 +52,7 @@ func TestColdPlaces(t *testing.T) {
 			c.rejoin(holders[1])
 			c.expectWhole()
 			c.user.says("cold ls", lost)
-			c.user.must("cold", "rm", "--force", lost)
+			c.removeOnceIdle(lost)
 			c.expectWhole()
 		})
 	}

@@ -138,6 +138,24 @@ func (s coldStory) seesOutage() {
 	}
 }
 
+// keepsRecentStore checks that a store with a new token is safe. It then makes the token old.
+func (s coldStory) keepsRecentStore(store string) {
+	dir := filepath.Join(s.place, store, "tokens")
+	setToken := func(at time.Time) {
+		name := fmt.Sprint(at.Unix(), "-", store)
+		testkit.Must(s.t, os.RemoveAll(dir))
+		testkit.WriteTree(s.t, dir, map[string]string{name: ""})
+		testkit.Must(s.t, os.Chtimes(filepath.Join(dir, name), at, at))
+	}
+	setToken(time.Now().Add(time.Hour)) // it stays recent, however slow the test is
+	Eventually(s.t, time.Minute, func() error {
+		return contains(s.user.run("", "cold", "rm", "--force", store).stderr, "try again at")
+	})
+	s.user.says("cold ls", "recently used")
+	testkit.Must(s.t, s.Peers[1].hasMetric(`underlay_cold_unused_stores 0`))
+	setToken(time.Now().Add(-time.Hour))
+}
+
 func (s coldStory) removesStore() {
 	p := s.Peers[2]
 	store := s.coldOf(p, isUploading).Cold.Store
@@ -148,6 +166,7 @@ func (s coldStory) removesStore() {
 		return contains(s.user.run("", "cold", "rm", "--force", "0123").stderr, "does not answer")
 	})
 	s.user.must("peers", "rm", "--force", p.Name)
+	s.keepsRecentStore(store)
 	Eventually(s.t, time.Minute, func() error {
 		return contains(s.user.run("", "cold", "ls").stdout, "unused")
 	})

@@ -53,8 +53,8 @@ func coldRemoveCommand(g *cli.Globals) *cobra.Command {
 		Use:   "rm STORE",
 		Short: "Delete a store that no member uses",
 		Long: "Delete all objects of a store that no member uses, such as that of a removed peer. All " +
-			"members must answer, and every pin must have a copy. The peer's disk and its snapshots are " +
-			"useless afterwards.",
+			"members must answer, and every pin must have a copy. The store must have been idle for " +
+			"three hours, even with --force. The peer's disk and its snapshots are useless afterwards.",
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "delete it even if it was used in the last eight days")
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {

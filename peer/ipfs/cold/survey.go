@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/folder"
 )
 
 // StoreInfo describes a store in a place.
@@ -45,20 +47,72 @@ func (p *Place) Stores(ctx context.Context) ([]StoreInfo, error) {
 		if dir == packsDir && strings.HasSuffix(rest, packSuffix) {
 			s.Packs++
 		}
-		if written := timeOf(path.Base(rest)); dir == tokenDir && written.After(s.LastToken) {
-			s.LastToken = written
-		}
 		stores[id] = s
 	}
 	all := make([]StoreInfo, 0, len(stores))
 	for _, id := range slices.Sorted(maps.Keys(stores)) {
 		s := stores[id]
+		if s.LastToken, err = p.LastToken(ctx, id); err != nil {
+			return nil, err
+		}
 		if s.Owner, err = p.ownerOf(ctx, id); err != nil {
 			return nil, err
 		}
 		all = append(all, s)
 	}
 	return all, nil
+}
+
+// LastToken returns when a disk last used a store; zero: the store has no token. The tokens get a
+// listing of their own, because a long one may miss both an old token and its replacement.
+func (p *Place) LastToken(ctx context.Context, id string) (last time.Time, _ error) {
+	if err := checkID(id); err != nil {
+		return last, err
+	}
+	tokens, err := p.list(ctx, id+"/"+tokenDir, true)
+	if err != nil {
+		return last, err
+	}
+	for name := range tokens {
+		written, err := p.writtenAt(ctx, name)
+		if err != nil {
+			return time.Time{}, err
+		}
+		if written.After(last) {
+			last = written
+		}
+	}
+	return last, nil
+}
+
+// writtenAt returns the time of a token. In a directory that is the later one of the writer's clock
+// and the volume's. A bucket refuses the requests of a peer whose clock is far off.
+func (p *Place) writtenAt(ctx context.Context, token string) (time.Time, error) {
+	named := timeOf(path.Base(token))
+	if !p.IsDirectory() || named.IsZero() {
+		return named, nil
+	}
+	r := request{verb: "look up", name: token, count: &p.counts.Head, timeout: shortTimeout,
+		slots: p.others}
+	return send(ctx, p, r, func(context.Context, folder.Direct) (time.Time, error) {
+		info, err := os.Stat(filepath.Join(p.opts.Place, token))
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // its disk has just replaced it
+			return time.Now().UTC(), nil
+		case err != nil:
+			return time.Time{}, err
+		case info.ModTime().After(named):
+			return info.ModTime().UTC(), nil
+		}
+		return named, nil
+	})
+}
+
+func checkID(id string) error {
+	if !isHex(id, idBytes) {
+		return fmt.Errorf("%q is not the ID of a store", id)
+	}
+	return nil
 }
 
 // isOfStore reports whether a store may have written a file below its prefix.
@@ -82,8 +136,8 @@ func (p *Place) ownerOf(ctx context.Context, id string) (Owner, error) {
 // RemoveStore deletes all objects of a store. The caller has made sure that nobody needs it. The
 // marker goes last, so that an interrupted removal leaves a store of a known cluster.
 func (p *Place) RemoveStore(ctx context.Context, id string) error {
-	if !isHex(id, idBytes) {
-		return fmt.Errorf("%q is not the ID of a store", id)
+	if err := checkID(id); err != nil {
+		return err
 	}
 	files, err := p.list(ctx, id, false)
 	if err != nil {

@@ -20,6 +20,9 @@ import (
 // Each running disk therefore replaces its token in every round. One that keeps finding new tokens
 // of others deletes nothing. That needs neither conditional writes nor clocks that agree.
 
+// DefaultRound is the time of a round. Only tests choose another.
+const DefaultRound = time.Hour
+
 // Owner is the content of a store's marker.
 type Owner struct {
 	Cluster string `json:"cluster"`
