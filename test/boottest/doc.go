@@ -9,7 +9,8 @@
 // assumptions.md lists them.
 //
 // The same machines are set up with init and join (setup_test.go, setup_domain_test.go,
-// setup_kill_test.go), and follow the manual (manual_test.go). One loses its mounts (mounts_test.go).
+// setup_kill_test.go), and follow the manual (manual_test.go). One loses its mounts
+// (mounts_test.go).
 //
 // The tests run in their own namespaces (main_test.go), which have no connection to the outside.
 // When the tests end for any reason, the kernel removes all processes, networks, mounts and disks.

@@ -16,8 +16,8 @@ const (
 	mountVolume = `mount --bind /srv/$name $at`
 )
 
-// TestPeerStartsWithoutItsVolumes restarts a peer whose cold place and backups are on broken mounts.
-// The running service must then use the repaired ones.
+// TestPeerStartsWithoutItsVolumes restarts a peer whose cold place and backups are on broken
+// mounts. The running service must then use the repaired ones.
 func TestPeerStartsWithoutItsVolumes(t *testing.T) {
 	h := installHosts(t, 1)[0]
 	onVolumes := func(script string) { h.sh(fmt.Sprintf(eachVolume, script)) }
