@@ -62,8 +62,7 @@ func (j *job) check(ctx context.Context) error {
 		return errAlreadyTrial
 	}
 	if mustBeEmpty {
-		err := pins.EachSaved(ctx, j.State, func(backup.Pin) error { return errNotEmpty })
-		if err != nil {
+		if err := j.refuseIfPinned(ctx, errNotEmpty); err != nil {
 			return err
 		}
 	}
@@ -83,6 +82,11 @@ func (j *job) check(ctx context.Context) error {
 		return err
 	}
 	return j.checkPart(ctx)
+}
+
+// refuseIfPinned returns refusal if the cluster has any pin.
+func (j *job) refuseIfPinned(ctx context.Context, refusal error) error {
+	return pins.EachSaved(ctx, j.State, func(backup.Pin) error { return refusal })
 }
 
 func (j *job) checkRequest() error {

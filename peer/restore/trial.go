@@ -11,8 +11,6 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 var errTrialNeedsUpgrade = httperr.With(http.StatusConflict, errors.New("the backup is from "+
@@ -55,7 +53,7 @@ func (j *job) isOwn(ctx context.Context) (bool, error) {
 	if j.Own || len(j.Summary.Members) > 0 {
 		return j.Own || slices.ContainsFunc(j.Summary.Members, j.State.RaftConfig.IsMember), nil
 	}
-	err := pins.EachSaved(ctx, j.State, func(backup.Pin) error { return errNotEmpty })
+	err := j.refuseIfPinned(ctx, errNotEmpty)
 	if errors.Is(err, errNotEmpty) {
 		return true, nil
 	}
@@ -69,8 +67,7 @@ func (j *job) finishUpgradeForTrial(ctx context.Context) error {
 	if !j.isTrial || capability.Finished(ctx, j.State, capability.Release09) {
 		return nil
 	}
-	err := pins.EachSaved(ctx, j.State, func(backup.Pin) error { return errTrialNeedsUpgrade })
-	if err != nil {
+	if err := j.refuseIfPinned(ctx, errTrialNeedsUpgrade); err != nil {
 		return err
 	}
 	switch u, err := j.Members.Upgrade(ctx); {
