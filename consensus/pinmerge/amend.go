@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // Reset names the options that an amendment sets back to their defaults: name, expiry, copies,
@@ -37,7 +39,10 @@ func Amend(old, given clusterapi.PinOptions, reset Reset) clusterapi.PinOptions 
 	next := given
 	next.PinUpdate = clusterapi.CidUndef
 	keeps := func(name string) bool { return !slices.Contains(reset, name) }
-	if given.Name == "" && keeps("name") && !isPieceName(old.Name) {
+	// A recovery adopts a mirror's pieces, pins the wanted content, and then removes all pins that
+	// are named like pieces.
+	_, isPiece := parse.MirrorOfPiece(old.Name)
+	if given.Name == "" && keeps("name") && !isPiece {
 		next.Name = old.Name
 	} else { // the user may choose the name that was automatic so far
 		old.Metadata = WithoutNameMark(old.Metadata)
@@ -59,12 +64,4 @@ func Amend(old, given clusterapi.PinOptions, reset Reset) clusterapi.PinOptions 
 	maps.DeleteFunc(kept, func(key, _ string) bool { return !keeps("meta-" + key) })
 	next.Metadata = mergedMetadata(kept, given.Metadata)
 	return next
-}
-
-// isPieceName reports whether a name has the form "mirror NAME: LABEL" of a mirror's pieces. A
-// recovery adopts pieces, pins the wanted content, and then removes all pins with such names.
-func isPieceName(name string) bool {
-	rest, isMirror := strings.CutPrefix(name, "mirror ")
-	mirror, _, hasLabel := strings.Cut(rest, ": ")
-	return isMirror && hasLabel && !strings.Contains(mirror, " ")
 }

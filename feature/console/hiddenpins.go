@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // This file hides the pins of published names, buckets and mirrors from the content list.
@@ -30,7 +31,7 @@ func bucketNamed(name string) (bucket string, ok bool) {
 // isObjectOrPiece reports whether a pin holds an object of a bucket or a piece of a mirror, and no
 // user has pinned it directly. It checks the claims, because anybody can give a pin such a name.
 func (ps pinStore) isObjectOrPiece(c *call, p clusterapi.Pin) bool {
-	if _, ok := bucketNamed(p.Name); !ok && !strings.HasPrefix(p.Name, piecePin) {
+	if _, ok := bucketNamed(p.Name); !ok && !strings.HasPrefix(p.Name, parse.PiecePin) {
 		return false
 	}
 	claims, err := ps.Owners(consensus.WithStale(c.ctx), p.Cid)

@@ -3,15 +3,12 @@ package console
 import (
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
 )
-
-// The pin of a mirror's piece has the name "mirror NAME: LABEL".
-const piecePin, pieceSeparator = "mirror ", ": "
 
 // mirrorCard is the input of the template for one mirror.
 type mirrorCard struct {
@@ -37,7 +34,7 @@ func mirrorCards(c *call) (cards []mirrorCard) {
 			card.Open = c.Gateway() + "/ipfs/" + url.PathEscape(m.Root)
 		}
 		if !c.isTenant() {
-			card.Pieces = pinSearch{Name: piecePin + m.Name + pieceSeparator}.url()
+			card.Pieces = pinSearch{Name: parse.PiecePrefix(m.Name)}.url()
 		}
 		cards = append(cards, card)
 	}
@@ -46,10 +43,6 @@ func mirrorCards(c *call) (cards []mirrorCard) {
 
 // Mirror returns the name of the mirror whose pieces the search asks for, or "".
 func (s pinSearch) Mirror() string {
-	rest, isPiece := strings.CutPrefix(s.Name, piecePin)
-	name, _, hasName := strings.Cut(rest, pieceSeparator)
-	if !isPiece || !hasName {
-		return ""
-	}
+	name, _ := parse.MirrorOfPiece(s.Name)
 	return name
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 const (
@@ -104,7 +105,7 @@ func (pf *pinFinder) scanObjects(c *call, s *objectScan, index pinset.Query) obj
 // hasObjects reports whether any pin is named like an S3 object (s3://...) or a piece. It also
 // returns true if the scan fails.
 func (ps pinStore) hasObjects(c *call) (found bool) {
-	for _, prefix := range []string{objectPin, authz.PrivatePin + objectPin, piecePin} {
+	for _, prefix := range []string{objectPin, authz.PrivatePin + objectPin, parse.PiecePin} {
 		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
 			func(clusterapi.Pin) error { found = true; return nil })
 		found = found || err != nil

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -60,7 +61,7 @@ func (c *claim) inSource() bool { return c.listed || c.inherited }
 func (s settings) owner() string { return authz.ClaimPrefix(kind) + s.Name + " " + s.ID }
 
 // namePrefix begins the names of a mirror's pins. A source thus cannot make content look private.
-func (s settings) namePrefix() string { return "mirror " + s.Name + ": " }
+func (s settings) namePrefix() string { return parse.PiecePrefix(s.Name) }
 
 func (c *claim) pin(of *mirror) clusterapi.Pin {
 	o := clusterapi.PinOptions{Name: of.namePrefix() + c.Label,
