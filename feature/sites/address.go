@@ -68,7 +68,10 @@ func (s *Sites) checkFree(ctx context.Context, a *attempt, address string) error
 	if other.IPNS == "" || other.IPNS == a.after.IPNS {
 		return nil
 	}
-	if !other.allows(ctx, authz.Change) || used == address && other.exists() {
+	if !other.allows(ctx, authz.Change) {
+		return otherAccountError{errTaken(address)}
+	}
+	if used == address && other.exists() {
 		return errTaken(address)
 	}
 	return nil

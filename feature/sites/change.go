@@ -227,7 +227,7 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 	case !create && !(n.exists() && n.allows(ctx, authz.See)):
 		return change{}, notFound(address)
 	case !n.allows(ctx, authz.See):
-		return change{}, errTaken(address)
+		return change{}, otherAccountError{errTaken(address)}
 	case !n.allows(ctx, authz.Change):
 		if err := s.checkEditor(ctx, n.Site); err != nil {
 			return change{}, err

@@ -2,6 +2,7 @@ package sites
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -28,6 +29,15 @@ func conflict(format string, args ...any) error {
 }
 
 func errTaken(address string) error { return conflict("%s is taken; choose another one", address) }
+
+// ErrOtherAccount matches the refusal of an address that another account uses.
+var ErrOtherAccount = errors.New("the address belongs to another account")
+
+// otherAccountError is an errTaken that matches ErrOtherAccount.
+type otherAccountError struct{ error }
+
+func (e otherAccountError) Unwrap() error      { return e.error }
+func (otherAccountError) Is(target error) bool { return target == ErrOtherAccount }
 
 // errChanged returns the error for a publisher that lost to a concurrent change.
 func errChanged(n keys.Site, names api.AccountNames) error {

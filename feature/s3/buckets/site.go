@@ -12,7 +12,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
@@ -146,8 +145,7 @@ func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api
 		commit = b.s.o.Sites.ChangeIfUp
 	}
 	name, err := commit(b.asOwner(ctx), address, change)
-	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict &&
-		!errors.Is(err, trial.ErrTrial) {
+	if as.IPNS == "" && errors.Is(err, sites.ErrOtherAccount) {
 		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
 			"administrator can hand it over with \"underlay names give\"", address)
 	}

@@ -71,6 +71,28 @@ func TestWebsite(t *testing.T) {
 	testkit.Must(t, rival.Unpublish(ctx))
 }
 
+func TestOnlyAForeignNameIsBlamedOnAnotherAccount(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), authz.AsOperator(t.Context())
+	s.o.Owner = func(id string) authz.Owner {
+		return authz.Owner{Name: id, Confined: id != "", Tenant: id != ""}
+	}
+	first := s.Make(t, "my.own.site", Settings{})
+	put(t, first, Object{Key: "index.html"}, "first")
+	testkit.Must(t, first.Publish(ctx))
+	for account, name := range map[string]string{"": "my-own.site", "tenant": "my.own-site"} {
+		ctx := authz.WithOwner(t.Context(), s.o.Owner(account))
+		testkit.Must(t, s.Create(ctx, name, Settings{}))
+		b, err := s.Bucket(ctx, name)
+		testkit.Must(t, err)
+		_, err = b.publish(ctx, api.Name{}, "") // as if the name had been free a moment ago
+		if err == nil || fault.Status(err) != http.StatusConflict ||
+			strings.Contains(err.Error(), "another account") != (account != "") {
+			t.Errorf("account %q: got %v", account, err)
+		}
+	}
+}
+
 // A website leaves out the files that "underlay publish" leaves out. A snapshot keeps them.
 func TestWebsiteOmitsHiddenObjects(t *testing.T) {
 	t.Parallel()
