@@ -2,7 +2,6 @@ package access
 
 import (
 	"net/http"
-	"strconv"
 
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/proxy/fault"
@@ -19,10 +18,9 @@ func WithAllOwners(next fault.Handler) fault.Handler {
 		if !query.Has(ParamAllOwners) {
 			return next(w, r)
 		}
-		switch all, err := strconv.ParseBool(query.Get(ParamAllOwners)); {
+		switch all, err := fault.ParseBool(ParamAllOwners, query.Get(ParamAllOwners)); {
 		case err != nil:
-			return fault.Errorf(http.StatusBadRequest, "parameter %s invalid: %q is neither true nor "+
-				"false", ParamAllOwners, query.Get(ParamAllOwners))
+			return err
 		case all && authz.OwnerOf(r.Context()).Confined:
 			return fault.Errorf(http.StatusForbidden, "only an administrator can remove the claims of "+
 				"other accounts; leave out %s", ParamAllOwners)

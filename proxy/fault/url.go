@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -89,4 +90,14 @@ func WarnOfNames(w http.ResponseWriter, r *http.Request, known ...string) {
 		}
 		w.Header().Add(WarningHeader, text)
 	}
+}
+
+// ParseBool parses the value of a boolean parameter. Its error has the status 400.
+func ParseBool(name, value string) (bool, error) {
+	b, err := strconv.ParseBool(value)
+	if err != nil {
+		return false, Errorf(http.StatusBadRequest, "parameter %s invalid: %q is neither true nor false",
+			name, value)
+	}
+	return b, nil
 }

@@ -68,11 +68,7 @@ func BoolParam(r *http.Request, name string) (bool, error) {
 	if v == "" {
 		return false, nil
 	}
-	b, err := strconv.ParseBool(v)
-	if err != nil {
-		return false, badRequest("parameter %s invalid: %q is neither true nor false", name, v)
-	}
-	return b, nil
+	return fault.ParseBool(name, v)
 }
 
 // LimitParam reads the parameter limit, which has a default and a maximum.
