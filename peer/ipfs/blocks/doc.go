@@ -6,6 +6,7 @@
 // is needed it removes cached blocks, oldest first. A block is cached if it has only been used with
 // CacheOnly contexts.
 //
-// Start reading at store.go. space.go has the limits on space, limit.go the one on a block, and
-// adopted.go the repositories of kubo. Package blockfiles reads the earlier formats.
+// Start reading at store.go. callers.go has the kinds of caller, space.go the limits on space,
+// limit.go the one on a block, and adopted.go the repositories of kubo. Package blockfiles reads
+// the earlier formats.
 package blocks

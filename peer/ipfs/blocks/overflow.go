@@ -24,7 +24,7 @@ type Overflow interface {
 // overflowOf returns the overflow of the write of ctx, or nil. CacheOnly and ForReader have none.
 func overflowOf(ctx context.Context) Overflow {
 	o := optionsOf(ctx)
-	if o.write == nil || o.cacheOnly || o.reader {
+	if o.write == nil || o.caller.onlyReads() {
 		return nil
 	}
 	return o.write.Overflow()

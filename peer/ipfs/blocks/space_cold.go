@@ -105,7 +105,7 @@ func (s *Store) whileUploading(ctx context.Context) context.Context {
 	if !s.HasCold() {
 		return ctx
 	}
-	if o := optionsOf(ctx); o.reader || o.overshoot || o.offered {
+	if o := optionsOf(ctx); o.caller.onlyReads() || o.whenFull >= failAtOnce {
 		ended, end := context.WithCancel(ctx)
 		end()
 		return ended

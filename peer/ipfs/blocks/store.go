@@ -99,7 +99,8 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	o := optionsOf(ctx)
 	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
 		return s.Read(ctx, hash, packs.ReadOptions{Class: class, Buffer: o.buffer,
-			LocalOnly: o.localOnly, CacheCold: o.cacheCold, FromPlace: o.fromPlace})
+			CacheCold: o.caller.cachesCold(),
+			LocalOnly: o.coldFrom == cacheAlone, FromPlace: o.coldFrom == placeAlone})
 	}
 	data, err := readFromTiers(s, hash, func() ([]byte, error) { return readInClass(ctx, hash, get) },
 		s.migration.Get, s.Adopted.get)
@@ -132,7 +133,8 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 func readInClass[T any](ctx context.Context, hash multihash.Multihash,
 	read func(packs.Class, multihash.Multihash) (T, error)) (T, error) {
 	v, err := read(classOf(ctx), hash)
-	if errors.Is(err, syscall.ENOSPC) && (optionsOf(ctx).reader || overflowOf(ctx) != nil) {
+	if errors.Is(err, syscall.ENOSPC) &&
+		(optionsOf(ctx).caller.onlyReads() || overflowOf(ctx) != nil) {
 		return read(packs.Cached, hash)
 	}
 	return v, err
@@ -200,15 +202,16 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 }
 
 func (s *Store) putLocal(ctx context.Context, class packs.Class, all ...packs.Block) error {
+	o := optionsOf(ctx)
 	err := s.PutUntil(s.whileUploading(ctx), class, all...)
-	if errors.Is(err, ErrFull) && optionsOf(ctx).overshoot && s.space.mayOvershoot() {
+	if errors.Is(err, ErrFull) && o.whenFull == overshoot && s.space.mayOvershoot() {
 		err = s.Store.PutUnchecked(class, all...)
 	}
 	full := errors.Is(err, syscall.ENOSPC)
-	if (full || disk.IsReadOnly(err)) && (class == packs.Cached || optionsOf(ctx).reader) {
+	if (full || disk.IsReadOnly(err)) && (class == packs.Cached || o.caller.onlyReads()) {
 		return nil
 	}
-	if full && !optionsOf(ctx).noWait && s.Waiters.await(ctx) {
+	if full && o.whenFull == awaitSpace && s.Waiters.await(ctx) {
 		err = s.PutUntil(ctx, class, all...)
 	}
 	return err
@@ -223,12 +226,12 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 	if err := s.Adopted.refuseDelete(hash); err != nil {
 		return err
 	}
-	if o := optionsOf(ctx); o.ifUnused {
+	if since := optionsOf(ctx).unusedSince; since.isSet {
 		return s.migration.Remove(hash, func(hash multihash.Multihash) error {
-			return s.DeleteUnused(hash, o.unusedSince)
+			return s.DeleteUnused(hash, since.value)
 		})
 	}
-	return s.migration.Remove(hash, s.DeleteCorrupt) // the node's own removals set ifUnused
+	return s.migration.Remove(hash, s.DeleteCorrupt) // the node's own removals use IfUnusedSince
 }
 
 // Sync returns when every block that was put before is on the disk.
