@@ -3,9 +3,8 @@ package folder
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
+	"net/http"
 	"strings"
 	"sync/atomic"
 
@@ -74,7 +73,8 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 
 // newBucket returns a folder at the endpoint, in the region and with the credentials of o.
 func newBucket(place string, o s3.Options, with Options) *Bucket {
-	o.HTTPClient = cmp.Or(with.Client, webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout))
+	o.HTTPClient = keepingMethods(
+		cmp.Or(with.Client, webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout)))
 	o.Retryer, o.HTTPSignerV4 = newRetryer(), newSigner()
 	withSlash := strings.TrimSuffix(strings.TrimPrefix(place, "s3://"), "/") + "/"
 	name, prefix, _ := strings.Cut(withSlash, "/")
@@ -97,11 +97,7 @@ func (b *Bucket) List(ctx context.Context, dir string) (map[string]File, error) 
 	files := make(map[string]File)
 	in := &s3.ListObjectsV2Input{Bucket: b.name, Prefix: b.key(dir)}
 	for {
-		var page *s3.ListObjectsV2Output
-		err := b.do(ctx, func(client *s3.Client) (err error) {
-			page, err = client.ListObjectsV2(ctx, in)
-			return err
-		})
+		page, err := b.listPage(ctx, in)
 		if err != nil {
 			return nil, err
 		}
@@ -153,17 +149,28 @@ func (b *Bucket) head(ctx context.Context, name string) (object *s3.HeadObjectOu
 		object, err = client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b.name, Key: b.key(name)})
 		return err
 	})
+	if err != nil {
+		return nil, b.confirmMissing(ctx, name, err)
+	}
+	if response := rawResponse(object.ResultMetadata); !describesObject(response) {
+		err = b.confirm(ctx, name, response.ContentLength)
+	}
 	return object, err
 }
 
 // Remove implements [Folder]. A bucket with versions keeps the object as an earlier version.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
-	err := b.do(ctx, func(client *s3.Client) error {
-		_, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b.name, Key: b.key(name)})
+	var out *s3.DeleteObjectOutput
+	err := b.do(ctx, func(client *s3.Client) (err error) {
+		out, err = client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b.name, Key: b.key(name)})
 		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case codeOf(err) == "NoSuchKey",
+		err == nil && rawResponse(out.ResultMetadata).StatusCode == http.StatusNoContent:
 		return nil
+	case err == nil, statusOf(err) == http.StatusNotFound:
+		return b.confirm(ctx, name, absent)
 	}
 	return err
 }

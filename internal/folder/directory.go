@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/underlay/underlay/internal/disk"
@@ -21,8 +22,11 @@ const PartialSuffix = ".part"
 
 // directory is a local folder. Writes to it never fill the peer's data disk.
 type directory struct {
-	path string
-	data string // the data directory of the peer
+	path  string
+	data  string // the data directory of the peer
+	files fs.FS  // at path, for listings
+	// mustExist forbids creating path, which would land on the disk below a missing volume.
+	mustExist *atomic.Bool
 }
 
 // pathOf returns the path of a file, and refuses names that lead out of the directory.
@@ -37,11 +41,11 @@ func (d directory) List(ctx context.Context, dir string) (map[string]File, error
 	if _, err := os.Stat(d.path); err != nil {
 		return nil, err
 	}
+	d.mustExist.Store(true)
 	sizes := make(map[string]File)
-	files := os.DirFS(d.path)
-	err := fs.WalkDir(files, path.Clean(dir), func(name string, e fs.DirEntry, err error) error {
+	err := fs.WalkDir(d.files, path.Clean(dir), func(name string, e fs.DirEntry, err error) error {
 		switch {
-		case name == "lost+found":
+		case e != nil && e.IsDir() && belongsToVolume(e.Name()):
 			return fs.SkipDir
 		case errors.Is(err, fs.ErrNotExist):
 			return nil
@@ -50,15 +54,41 @@ func (d directory) List(ctx context.Context, dir string) (map[string]File, error
 		case e.IsDir():
 			return ctx.Err()
 		}
-		info, err := fs.Stat(files, name)
-		if err == nil {
+		switch info, err := fs.Stat(d.files, name); {
+		case err == nil:
 			sizes[name] = File{Size: info.Size()}
-		} else if !errors.Is(err, fs.ErrNotExist) || e.Type() == fs.ModeSymlink {
+		case e.Type() == fs.ModeSymlink && isBrokenLink(err):
 			sizes[name] = File{} // opening the file reports the error
+		case !errors.Is(err, fs.ErrNotExist):
+			return err
 		}
 		return ctx.Err()
 	})
-	return sizes, err
+	if err == nil {
+		_, err = os.Stat(d.path) // the volume may have gone during the walk
+	}
+	if err != nil {
+		return nil, err
+	}
+	return sizes, nil
+}
+
+// belongsToVolume reports whether file systems or file servers keep a directory of this name for
+// themselves. It may be unreadable, or have old copies of all files.
+func belongsToVolume(dir string) bool {
+	switch dir {
+	case "lost+found", ".snapshot", ".snapshots", ".zfs", "#snapshot", "#recycle", "@eaDir",
+		".AppleDouble", ".Trashes", ".Spotlight-V100", ".fseventsd", "$RECYCLE.BIN",
+		"System Volume Information":
+		return true
+	}
+	return false
+}
+
+// isBrokenLink reports whether the failure to follow a link is a fact about the link.
+func isBrokenLink(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) ||
+		errors.Is(err, syscall.ELOOP) || errors.Is(err, syscall.ENOTDIR)
 }
 
 func (d directory) Stat(_ context.Context, name string) (File, error) {
@@ -129,9 +159,10 @@ func (d directory) replace(name string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if err := makeDir(filepath.Dir(name)); err != nil {
+	if err := d.makeDir(filepath.Dir(name)); err != nil {
 		return markFull(err)
 	}
+	d.mustExist.Store(true)
 	// After a crash, the next attempt uses the same file.
 	file, err := os.OpenFile(name+PartialSuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -166,18 +197,28 @@ func (w diskFullWriter) Write(p []byte) (int, error) {
 }
 
 // makeDir creates a directory and its parents durably.
-func makeDir(dir string) error {
+func (d directory) makeDir(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if dir == d.path && d.mustExist.Load() {
+		return MissingDirectory(dir)
+	}
 	parent := filepath.Dir(dir)
-	if err := makeDir(parent); err != nil {
+	if err := d.makeDir(parent); err != nil {
 		return err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return disk.SyncDirIfSupported(parent)
+}
+
+// MissingDirectory returns the error for a folder's directory that must exist. It is no
+// [fs.ErrNotExist], because it says nothing about the files.
+func MissingDirectory(path string) error {
+	return fmt.Errorf("the directory %s does not exist; mount its volume, or create the directory "+
+		"there for the peer's user", path)
 }
 
 // fill writes the content of a file, and syncs it.
@@ -198,6 +239,9 @@ func (d directory) Remove(_ context.Context, name string) error {
 		return err
 	}
 	if err := os.Remove(name); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(d.path); err != nil && d.mustExist.Load() {
+			return MissingDirectory(d.path)
+		}
 		return nil
 	} else if err != nil {
 		return err

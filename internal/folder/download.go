@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +64,7 @@ type download struct {
 	ctx         context.Context
 	name        string
 	offset, end int64 // end is 0 for the rest of the object
+	bodyEnd     int64 // the offset at which the response must end
 	etag        *string
 	expires     bool
 	body        io.ReadCloser
@@ -77,18 +79,41 @@ func (d *download) request() error {
 	} else if d.offset > 0 {
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", d.offset))
 	}
-	return d.from.do(d.ctx, func(client *s3.Client) error {
-		object, err := client.GetObject(d.ctx, in)
-		if err != nil {
-			return err
-		}
-		if d.offset > 0 && object.ContentRange == nil {
-			return errors.Join(fmt.Errorf("read %s: the server does not support ranges", d.name),
-				object.Body.Close())
-		}
-		d.body, d.etag, d.expires = object.Body, object.ETag, aws.ToString(object.Expiration) != ""
-		return nil
+	var object *s3.GetObjectOutput
+	err := d.from.do(d.ctx, func(client *s3.Client) (err error) {
+		object, err = client.GetObject(d.ctx, in)
+		return err
 	})
+	if err != nil {
+		return d.from.confirmMissing(d.ctx, d.name, err)
+	}
+	if d.bodyEnd, err = d.endOf(rawResponse(object.ResultMetadata)); err != nil {
+		return errors.Join(err, object.Body.Close())
+	}
+	d.body, d.etag, d.expires = object.Body, object.ETag, aws.ToString(object.Expiration) != ""
+	return nil
+}
+
+// endOf returns the offset at which a response ends. It refuses one with other than the requested
+// bytes.
+func (d *download) endOf(r *http.Response) (int64, error) {
+	if text := r.Header.Get("Content-Range"); text != "" {
+		var first, last, size int64
+		_, err := fmt.Sscanf(text, "bytes %d-%d/%d", &first, &last, &size)
+		if err != nil || first != d.offset || last+1 < min(cmp.Or(d.end, size), size) {
+			return 0, d.from.oddAnswer("it returns another range of " + d.name)
+		}
+		return last + 1, nil
+	}
+	switch {
+	case d.offset > 0:
+		return 0, d.from.oddAnswer("it ignores the requested range of " + d.name)
+	case d.end == 0 && describesObject(r):
+		return r.ContentLength, nil
+	case r.ContentLength < 0 && r.Header.Get("ETag") != "" && !isWebPage(r):
+		return d.from.listedSize(d.ctx, d.name) // a front end has dropped the length
+	}
+	return r.ContentLength, d.from.confirm(d.ctx, d.name, r.ContentLength)
 }
 
 func (d *download) Read(p []byte) (int, error) {
@@ -97,6 +122,9 @@ func (d *download) Read(p []byte) (int, error) {
 		d.offset += int64(n)
 		if n > 0 {
 			d.failures = 0
+		}
+		if err == io.EOF && d.offset < d.bodyEnd { // a proxy has ended a broken response properly
+			err = io.ErrUnexpectedEOF
 		}
 		if err == nil || err == io.EOF {
 			return n, err

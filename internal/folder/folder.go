@@ -6,6 +6,10 @@
 // seconds, or for five minutes if it asks to slow down. They follow the bucket to its region. This
 // is the program's only client of S3.
 //
+// An odd answer, such as a proxy's web page or a failed stat, is an error of its own. It never
+// becomes a missing or short file, a shorter listing, or a successful write. Only the caller can
+// tell whether the bytes of a file are right.
+//
 // Start reading at [Folder].
 package folder
 
@@ -14,7 +18,10 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"github.com/underlay/underlay/api"
 )
@@ -25,7 +32,7 @@ type Folder interface {
 	// List returns the files at any depth below dir, by their names; "" is the whole folder. A
 	// missing dir is empty. If the folder's directory or bucket is missing, the error is
 	// [fs.ErrNotExist]. A directory also lists interrupted writes, whose names end with
-	// [PartialSuffix].
+	// [PartialSuffix]. It leaves out the volume's own directories, such as lost+found.
 	List(ctx context.Context, dir string) (map[string]File, error)
 	// Open returns the content of a file. If the file is missing, the error is [fs.ErrNotExist].
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
@@ -37,7 +44,7 @@ type Folder interface {
 	Create(ctx context.Context, name string, write func(io.Writer) error) error
 	// Put is Create for content in memory, up to 5 GB. It copies nothing, and sends one request.
 	Put(ctx context.Context, name string, data []byte) error
-	// Remove deletes a file. A missing file is no error.
+	// Remove deletes a file. A missing file is no error, but a missing bucket or volume is.
 	Remove(ctx context.Context, name string) error
 }
 
@@ -79,6 +86,9 @@ type Options struct {
 	Client *http.Client
 	// Data is the peer's data directory. A write never fills its disk.
 	Data string
+	// NeverCreate refuses writes while the folder's directory is missing. Without it, a write creates
+	// the directory, unless the Folder has seen it before.
+	NeverCreate bool
 	// OnThrottle is called before each pause for a bucket that asks to slow down, from any goroutine.
 	OnThrottle func(why error)
 }
@@ -97,7 +107,10 @@ type Access struct {
 // Open returns the folder at a path, or at s3://BUCKET/PREFIX. The folder need not exist.
 func Open(ctx context.Context, place string, o Options) (Direct, error) {
 	if !IsBucket(place) {
-		return directory{path: place, data: o.Data}, nil
+		d := directory{path: filepath.Clean(place), data: o.Data, files: os.DirFS(place),
+			mustExist: new(atomic.Bool)}
+		d.mustExist.Store(o.NeverCreate)
+		return d, nil
 	}
 	b, err := openBucket(ctx, place, o)
 	if err != nil {

@@ -20,8 +20,10 @@ func (b *Bucket) explain(err error) error {
 			*b.name, err)
 	}
 	switch codeOf(err) {
-	case "NoSuchKey", "NoSuchBucket", "NotFound":
+	case "NoSuchKey", "NoSuchBucket":
 		return notExistError{err}
+	case "NotFound": // the SDK's name for any status 404 without a code
+		return fmt.Errorf("%w: %w", b.oddAnswer("its status 404 has no code of S3"), err)
 	case "InvalidObjectState":
 		return fmt.Errorf("%w; restore the object with the provider's tools, and try again: %w",
 			ErrArchived, err)

@@ -49,20 +49,25 @@ func unsignedPayload(o *s3.Options) {
 
 // Put implements [Folder].
 func (b *Bucket) Put(ctx context.Context, name string, data []byte) error {
-	return b.put(ctx, name, func() io.Reader { return bytes.NewReader(data) })
+	return b.put(ctx, name, int64(len(data)), func() io.Reader { return bytes.NewReader(data) })
 }
 
 // put sends an object in one request. Each call of content returns a new reader that can seek.
-func (b *Bucket) put(ctx context.Context, name string, content func() io.Reader) error {
+func (b *Bucket) put(ctx context.Context, name string, size int64, content func() io.Reader) error {
 	sum, err := b.checksumOf(content())
 	if err != nil {
 		return err
 	}
-	return b.do(ctx, func(client *s3.Client) error {
-		_, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: b.name, Key: b.key(name),
+	var out *s3.PutObjectOutput
+	err = b.do(ctx, func(client *s3.Client) (err error) {
+		out, err = client.PutObject(ctx, &s3.PutObjectInput{Bucket: b.name, Key: b.key(name),
 			Body: content(), ChecksumCRC32: sum.crc32, ContentMD5: sum.md5}, unsignedPayload)
 		return err
 	})
+	if err != nil || acknowledgesUpload(rawResponse(out.ResultMetadata)) {
+		return err
+	}
+	return b.confirm(ctx, name, size)
 }
 
 // Upload stores a local file of up to 5 GB as the object s3://BUCKET/KEY, for a command that has
@@ -84,7 +89,7 @@ func Upload(ctx context.Context, account *cloud.Cloud, file, object string,
 	}
 	o, err := account.S3(ctx)
 	if err == nil {
-		err = newBucket("s3://"+bucket, o, Options{OnThrottle: onThrottle}).put(ctx, key,
+		err = newBucket("s3://"+bucket, o, Options{OnThrottle: onThrottle}).put(ctx, key, info.Size(),
 			func() io.Reader { return io.NewSectionReader(body, 0, info.Size()) })
 	}
 	if err != nil {
@@ -176,10 +181,13 @@ func (u *upload) begin() error {
 	}
 	return u.to.do(u.ctx, func(client *s3.Client) error {
 		made, err := client.CreateMultipartUpload(u.ctx, in)
-		if err == nil {
-			u.id = made.UploadId
+		if err != nil {
+			return err
 		}
-		return err
+		if u.id = made.UploadId; u.id == nil {
+			return u.to.oddAnswer("it gives no ID to the upload of " + u.name)
+		}
+		return nil
 	})
 }
 
@@ -198,11 +206,15 @@ func (u *upload) sendPart() error {
 		sent, err := client.UploadPart(u.ctx, &s3.UploadPartInput{Bucket: u.to.name,
 			Key: u.to.key(u.name), UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.buffer),
 			ChecksumCRC32: sum.crc32, ContentMD5: sum.md5}, unsignedPayload)
-		if err == nil {
-			u.parts = append(u.parts,
-				types.CompletedPart{ETag: sent.ETag, PartNumber: number, ChecksumCRC32: sum.crc32})
+		if err != nil {
+			return err
 		}
-		return err
+		if sent.ETag == nil { // the completion refuses a wrong one
+			return u.to.oddAnswer("it does not acknowledge a part of " + u.name)
+		}
+		u.parts = append(u.parts,
+			types.CompletedPart{ETag: sent.ETag, PartNumber: number, ChecksumCRC32: sum.crc32})
+		return nil
 	})
 }
 
@@ -213,10 +225,15 @@ func (u *upload) finish() error {
 	if err := u.sendPart(); err != nil {
 		return err
 	}
-	return u.to.do(u.ctx, func(client *s3.Client) error {
-		_, err := client.CompleteMultipartUpload(u.ctx, &s3.CompleteMultipartUploadInput{
+	var out *s3.CompleteMultipartUploadOutput
+	err := u.to.do(u.ctx, func(client *s3.Client) (err error) {
+		out, err = client.CompleteMultipartUpload(u.ctx, &s3.CompleteMultipartUploadInput{
 			Bucket: u.to.name, Key: u.to.key(u.name), UploadId: u.id,
 			MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}})
 		return err
 	})
+	if err != nil || out.ETag != nil {
+		return err
+	}
+	return u.to.confirm(u.ctx, u.name, int64(len(u.parts)-1)*int64(u.partSize)+int64(len(u.buffer)))
 }

@@ -52,6 +52,7 @@ func (r *region) serveCall(w http.ResponseWriter, req *http.Request) {
 		return
 	case req.Method == http.MethodPut: // an object
 		r.objects[strings.TrimPrefix(req.URL.Path, "/")], err = io.ReadAll(req.Body)
+		w.Header().Set("ETag", `"object"`)
 	default:
 		answer, err = r.query(by, req)
 	}

@@ -46,6 +46,10 @@ func noContent(w http.ResponseWriter) { w.WriteHeader(http.StatusNoContent) }
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var hook Hook
 	s.locked(func() { s.requests, hook = s.requests+1, s.hook })
+	s.serve(w, r, hook)
+}
+
+func (s *Store) serve(w http.ResponseWriter, r *http.Request, hook Hook) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		refuse(http.StatusBadRequest, "IncompleteBody", err.Error())(w)
@@ -226,6 +230,9 @@ func (m inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 	m.to.ServeHTTP(recorder, in)
 	response := recorder.Result()
 	response.Request = r
+	if response.ContentLength < 0 && recorder.Body.Len() == 0 && r.Method == http.MethodPut {
+		response.ContentLength = 0 // as net/http's server announces it
+	}
 	if r.Method == http.MethodHead {
 		response.Body = http.NoBody
 	} else if response.ContentLength > int64(recorder.Body.Len()) {
