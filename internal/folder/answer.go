@@ -55,10 +55,11 @@ func isWebPage(r *http.Response) bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "text/html")
 }
 
-// acknowledgesUpload reports whether a response to PUT has the marks of S3. Its type says nothing,
-// because Google calls the empty body HTML.
+// acknowledgesUpload reports whether a response to PUT has the marks of S3. Google calls the empty
+// body HTML, and a front end may send it in chunks.
 func acknowledgesUpload(r *http.Response) bool {
-	return r.Header.Get("ETag") != "" && r.ContentLength == 0
+	empty := r.ContentLength == 0 || r.ContentLength < 0 && !isWebPage(r)
+	return empty && r.Header.Get("ETag") != ""
 }
 
 // listPage returns one page of a listing.
@@ -82,10 +83,10 @@ func (b *Bucket) listPage(ctx context.Context,
 	return page, nil
 }
 
-// listedSize returns the size of an object in a listing, or absent.
+// listedSize returns the size of an object in a listing, or absent. It asks for a whole page,
+// because not every server sorts its keys.
 func (b *Bucket) listedSize(ctx context.Context, name string) (int64, error) {
-	page, err := b.listPage(ctx,
-		&s3.ListObjectsV2Input{Bucket: b.name, Prefix: b.key(name), MaxKeys: aws.Int32(1)})
+	page, err := b.listPage(ctx, &s3.ListObjectsV2Input{Bucket: b.name, Prefix: b.key(name)})
 	if err != nil {
 		return 0, err
 	}
@@ -109,8 +110,20 @@ func (b *Bucket) confirm(ctx context.Context, name string, size int64) error {
 	return err
 }
 
-// confirmMissing turns a status 404 without a code of S3 into [fs.ErrNotExist], if a listing agrees.
-// It returns other errors as they are.
+// sizeOf returns the size of the whole object that a response to GET or HEAD describes.
+func (b *Bucket) sizeOf(ctx context.Context, name string, r *http.Response) (int64, error) {
+	if r.ContentLength >= 0 || r.Header.Get("ETag") == "" || isWebPage(r) {
+		return r.ContentLength, b.confirm(ctx, name, r.ContentLength)
+	}
+	size, err := b.listedSize(ctx, name) // a front end has dropped the length
+	if size == absent {
+		return 0, b.oddAnswer("its listing lacks " + name)
+	}
+	return size, err
+}
+
+// confirmMissing turns a status 404 without a code of S3 into [fs.ErrNotExist], if a listing
+// agrees. It returns other errors as they are.
 func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) error {
 	if statusOf(err) != http.StatusNotFound || errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -130,6 +130,30 @@ func TestRightAnswersPass(t *testing.T) {
 	wantError(t, err, fs.ErrNotExist, "fil")
 }
 
+func TestHabitsOfFrontEndsPass(t *testing.T) {
+	b, s := inMemory(t, storetest.AWS())
+	listings := 0
+	s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		w.Header().Set("ETag", `"tag"`)
+		switch storetest.KindOf(r) {
+		case storetest.List:
+			listings++
+			return false
+		case storetest.GetRange: // status 200, because the range is the whole object
+			w.Header().Set("Content-Length", fmt.Sprint(len(text)))
+			fmt.Fprint(w, text)
+		}
+		return true // without a length
+	})
+	_, err := b.ReadAt(t.Context(), "file", make([]byte, len(text)), 0)
+	if err = errors.Join(err, b.Put(t.Context(), "new", nil)); err != nil || listings > 0 {
+		t.Errorf("%v, after %d listings", err, listings)
+	}
+	if file, err := b.Stat(t.Context(), "file"); err != nil || file.Size != int64(len(text)) {
+		t.Errorf("without a length: %+v, %v", file, err)
+	}
+}
+
 // failingFS is a volume that cannot look up one name.
 type failingFS struct {
 	fs.FS

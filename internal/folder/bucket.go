@@ -153,9 +153,11 @@ func (b *Bucket) head(ctx context.Context, name string) (object *s3.HeadObjectOu
 		return nil, b.confirmMissing(ctx, name, err)
 	}
 	if response := rawResponse(object.ResultMetadata); !describesObject(response) {
-		err = b.confirm(ctx, name, response.ContentLength)
+		size, err := b.sizeOf(ctx, name, response)
+		object.ContentLength = &size
+		return object, err
 	}
-	return object, err
+	return object, nil
 }
 
 // Remove implements [Folder]. A bucket with versions keeps the object as an earlier version.

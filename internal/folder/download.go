@@ -108,12 +108,10 @@ func (d *download) endOf(r *http.Response) (int64, error) {
 	switch {
 	case d.offset > 0:
 		return 0, d.from.oddAnswer("it ignores the requested range of " + d.name)
-	case d.end == 0 && describesObject(r):
+	case describesObject(r) && (d.end == 0 || d.end == r.ContentLength):
 		return r.ContentLength, nil
-	case r.ContentLength < 0 && r.Header.Get("ETag") != "" && !isWebPage(r):
-		return d.from.listedSize(d.ctx, d.name) // a front end has dropped the length
 	}
-	return r.ContentLength, d.from.confirm(d.ctx, d.name, r.ContentLength)
+	return d.from.sizeOf(d.ctx, d.name, r)
 }
 
 func (d *download) Read(p []byte) (int, error) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -168,7 +167,7 @@ func (f hungFolder) ReadAt(context.Context, string, []byte, int64) (int, error) 
 
 func TestAHungDirectoryBlocksOnlyItsReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(Options{Place: filepath.Join(t.TempDir(), "cold")})
+		p := New(Options{Place: t.TempDir()})
 		s, name := storeIn(t, p, Owner{}, []byte("pack"))
 		hung := hungFolder{p.folder, new(atomic.Int64), make(chan struct{})}
 		p.folder = hung

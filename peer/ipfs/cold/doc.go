@@ -9,7 +9,8 @@
 //	ID/tokens/TIME-NAME  empty; shows which disks use the store
 //
 // Promise: every request has a deadline, also in a directory that hangs. A directory that has lost
-// the file store.json is neither listed nor written, because it may be an empty mount point.
+// the file store.json is neither listed nor written, because it may be an empty mount point. The
+// directory of a place is never created. Files of others in a store are neither listed nor removed.
 //
 // Start reading at place.go; store.go has the objects of one store, reads.go reads ahead, tokens.go
 // detects copies of a disk, and survey.go lists and removes whole stores.

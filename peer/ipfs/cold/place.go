@@ -91,7 +91,7 @@ func (p *Place) open(ctx context.Context) (folder.Direct, error) {
 		return f, nil
 	}
 	f, err := folder.Open(ctx, p.opts.Place,
-		folder.Options{S3: p.opts.S3, Client: p.opts.Client, Data: p.opts.Data})
+		folder.Options{S3: p.opts.S3, Client: p.opts.Client, Data: p.opts.Data, NeverCreate: true})
 	if err != nil {
 		return nil, err
 	}

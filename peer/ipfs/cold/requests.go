@@ -2,9 +2,12 @@ package cold
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
+	"strings"
 
 	"github.com/underlay/underlay/internal/folder"
 )
@@ -80,7 +83,7 @@ func (p *Place) stat(ctx context.Context, name string) (folder.File, error) {
 	})
 }
 
-// list lists the objects below a prefix. few says that they fit on one page.
+// list lists the objects of stores below a prefix. few says that they fit on one page.
 func (p *Place) list(ctx context.Context, dir string, few bool) (map[string]folder.File, error) {
 	r := request{verb: "list", permission: "s3:ListBucket", name: dir, count: &p.counts.List,
 		timeout: longTimeout, slots: p.others}
@@ -89,12 +92,20 @@ func (p *Place) list(ctx context.Context, dir string, few bool) (map[string]fold
 	}
 	files, err := send(ctx, p, r,
 		func(ctx context.Context, f folder.Direct) (map[string]folder.File, error) {
-			return f.List(ctx, dir)
+			files, err := f.List(ctx, dir)
+			if errors.Is(err, fs.ErrNotExist) && p.IsDirectory() {
+				err = folder.MissingDirectory(p.opts.Place)
+			}
+			return files, err
 		})
 	const perPage = 1000
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.counts.List.Requests += int64(max(0, len(files)-1) / perPage)
+	maps.DeleteFunc(files, func(name string, _ folder.File) bool {
+		id, file, _ := strings.Cut(name, "/")
+		return !isHex(id, idBytes) || !isOfStore(file)
+	})
 	return files, err
 }
 

@@ -66,6 +66,24 @@ func (s *Store) packPath(name string) string { return s.path(packsDir, name+pack
 
 func (s *Store) listPath(name string) string { return s.path(listsDir, name+listSuffix) }
 
+// isOfStore reports whether a store may have written a file below its prefix. File servers and
+// their clients add others, such as .DS_Store.
+func isOfStore(file string) bool {
+	file = strings.TrimSuffix(file, folder.PartialSuffix)
+	switch dir, name, _ := strings.Cut(file, "/"); dir {
+	case packsDir:
+		name, ok := strings.CutSuffix(name, packSuffix)
+		return ok && IsName(name)
+	case listsDir:
+		name, ok := strings.CutSuffix(name, listSuffix)
+		return ok && IsName(name)
+	case tokenDir:
+		_, random, _ := strings.Cut(name, "-")
+		return !timeOf(name).IsZero() && isHex(random, idBytes)
+	}
+	return file == markerName
+}
+
 // Describe returns the path or the URL of a pack, for messages.
 func (s *Store) Describe(name string) string {
 	return strings.TrimSuffix(s.place.String(), "/") + "/" + s.packPath(name)
@@ -138,11 +156,9 @@ func (s *Store) listObjects(ctx context.Context, dir, suffix string) (Listing, e
 	all := Listing{Objects: make(map[string]folder.File, len(files))}
 	for file, info := range files {
 		file, partial := strings.CutSuffix(path.Base(file), folder.PartialSuffix)
-		switch name, ok := strings.CutSuffix(file, suffix); {
-		case !ok || !IsName(name):
-		case partial:
+		if name := strings.TrimSuffix(file, suffix); partial {
 			all.Partial = append(all.Partial, name)
-		default:
+		} else {
 			all.Objects[name] = info
 		}
 	}
@@ -155,9 +171,6 @@ func (s *Store) list(ctx context.Context, dir string, few bool) (map[string]fold
 		return nil, err
 	}
 	files, err := s.place.list(ctx, s.path(dir), few)
-	if errors.Is(err, fs.ErrNotExist) && s.place.IsDirectory() && !s.InUse() {
-		return nil, nil // the first write creates it
-	}
 	if err == nil {
 		err = s.checkMounted(ctx)
 	}

@@ -38,9 +38,6 @@ func (p *Place) Stores(ctx context.Context) ([]StoreInfo, error) {
 	for name, file := range files {
 		id, rest, _ := strings.Cut(name, "/")
 		dir := path.Dir(rest)
-		if !isHex(id, idBytes) || !isOfStore(rest) {
-			continue
-		}
 		s := stores[id]
 		s.ID = id
 		s.Bytes += file.Size
@@ -115,12 +112,6 @@ func checkID(id string) error {
 	return nil
 }
 
-// isOfStore reports whether a store may have written a file below its prefix.
-func isOfStore(file string) bool {
-	dir := path.Dir(file)
-	return file == markerName || dir == packsDir || dir == listsDir || dir == tokenDir
-}
-
 func (p *Place) ownerOf(ctx context.Context, id string) (Owner, error) {
 	raw, err := p.readAll(ctx, id+"/"+markerName, 64<<10)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -146,7 +137,7 @@ func (p *Place) RemoveStore(ctx context.Context, id string) error {
 	g, removing := errgroup.WithContext(ctx)
 	g.SetLimit(maxOthers / 2)
 	for name := range files {
-		if file := strings.TrimPrefix(name, id+"/"); isOfStore(file) && file != markerName {
+		if name != id+"/"+markerName {
 			g.Go(func() error { return p.remove(removing, name) })
 		}
 	}

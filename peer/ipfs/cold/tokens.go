@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // A copy of a disk has the same store as the original, whose objects it may take for garbage.
@@ -22,6 +23,9 @@ import (
 
 // DefaultRound is the time of a round. Only tests choose another.
 const DefaultRound = time.Hour
+
+// maxListingLag bounds the pauses for a place whose listings lag behind its writes.
+const maxListingLag = 16 * time.Second
 
 // Owner is the content of a store's marker.
 type Owner struct {
@@ -105,6 +109,14 @@ func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
 		writeErr = s.removeOwn(ctx, token)
 	}
 	found, err := s.tokens(ctx)
+	for pause := time.Second; err == nil && writeErr == nil && !slices.Contains(found, token); {
+		if pause > maxListingLag || !syncs.Sleep(ctx, pause) {
+			return fmt.Errorf("%s does not list a file that it has just taken; check the place, and "+
+				"any proxy before it", s.place)
+		}
+		pause *= 4
+		found, err = s.tokens(ctx)
+	}
 	if err != nil {
 		return cmp.Or(writeErr, err)
 	}

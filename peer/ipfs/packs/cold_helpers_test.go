@@ -50,7 +50,7 @@ func withBucket(t testing.TB) *coldDisk {
 }
 
 func withDirectory(t testing.TB) *coldDisk {
-	d := &coldDisk{t: t, dir: t.TempDir(), place: cold.Options{Place: t.TempDir() + "/cold"}}
+	d := &coldDisk{t: t, dir: t.TempDir(), place: cold.Options{Place: t.TempDir()}}
 	d.free.Store(1)
 	return d.start()
 }

@@ -51,12 +51,13 @@ func OddAnswers() []OddAnswer {
 		})},
 		{Name: "an ignored range", answer: withRange("")},
 		{Name: "another range", answer: withRange("bytes=1-2")},
-		{Name: "wrong bytes", WrongBytes: true, answer: altered(func(r *http.Request, body []byte) []byte {
-			if KindOf(r) != Get && KindOf(r) != GetRange {
-				return body
-			}
-			return bytes.Repeat([]byte{'?'}, len(body))
-		})},
+		{Name: "wrong bytes", WrongBytes: true,
+			answer: altered(func(r *http.Request, body []byte) []byte {
+				if KindOf(r) != Get && KindOf(r) != GetRange {
+					return body
+				}
+				return bytes.Repeat([]byte{'?'}, len(body))
+			})},
 	}
 }
 
