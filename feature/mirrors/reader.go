@@ -55,7 +55,8 @@ func (r reader) getWith(ctx context.Context, c cid.Cid,
 	if r.denies(c) {
 		return nil, fmt.Errorf("%s is %w", c, errDenied)
 	}
-	node, err := r.NodeGetter.Get(r.pins.BelowWith(blocks.ForReader(ctx), get, r.root, r.top), c)
+	ctx = blocks.ForBulkReader(ctx)
+	node, err := r.NodeGetter.Get(r.pins.BelowWith(ctx, get, r.root, r.top), c)
 	if err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", c, cmp.Or(context.Cause(ctx), err))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
 	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/fault"
@@ -35,8 +36,10 @@ type clusterBlocks struct {
 	blockstore.GCBlockstore // this node's
 	peers                   link.Members
 	requestSlots            chan struct{} // semaphore: one token per block being requested
+	allowPlaceholders       bool          // see usePlaceholders
 
-	get    *link.Method[blockArg, []byte]
+	get, getAndCache, getPlaceholder *link.Method[blockArg, []byte]
+
 	remove *link.Method[blockArg, removeReply]
 	has    *link.Method[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
 }
@@ -51,14 +54,25 @@ type blockArg struct {
 	Cid clusterapi.Cid `json:"arg"`
 }
 
+// The options of block/get between members. A member that ignores them sends the block.
+const (
+	cacheOption       = "cache"       // a cold block enters the cache of its holder
+	placeholderOption = "placeholder" // the reply for a cold leaf may be its placeholder
+)
+
 // maxBlockRequests limits the blocks that are requested from other peers at a time.
 const maxBlockRequests = 64
 
 func newClusterBlocks(own blockstore.GCBlockstore, peers link.Members) *clusterBlocks {
 	b := &clusterBlocks{GCBlockstore: own, peers: peers,
 		requestSlots: make(chan struct{}, maxBlockRequests)}
-	b.get = link.NewMethod[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true",
-		link.CallTimeout, nil)
+	getWith := func(options string) *link.Method[blockArg, []byte] {
+		return link.NewMethod[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true"+options,
+			link.CallTimeout, nil)
+	}
+	b.get = getWith("")
+	b.getAndCache = getWith("&" + cacheOption + "=true")
+	b.getPlaceholder = getWith("&" + placeholderOption + "=true")
 	b.remove = link.NewMethod[blockArg, removeReply](peers,
 		"/node/api/v0/block/rm?force=true", link.CallTimeout, nil) // no error without the block
 	b.has = link.NewMethod(peers, "/node/has", link.CallTimeout, b.handleHas)
@@ -71,15 +85,24 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 	if !ipld.IsNotFound(err) {
 		return block, err
 	}
+	get := b.get
+	if b.allowPlaceholders {
+		get = b.getPlaceholder
+	} else if ipfsblocks.CachesCold(ctx) {
+		get = b.getAndCache
+	}
 	return callOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
-		data, err := b.get.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
+		data, err := get.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err != nil {
 			return nil, b.explain(ctx, id, c, err)
 		}
-		if !blockhash.Matches(ctx, c, data) {
-			return nil, fmt.Errorf("block %s of peer %s: %w", c, id, blockstore.ErrHashMismatch)
+		if blockhash.Matches(ctx, c, data) {
+			return blocks.NewBlockWithCid(data, c)
 		}
-		return blocks.NewBlockWithCid(data, c)
+		if placeholder := coldread.AsPlaceholder(c, data); placeholder != nil && b.allowPlaceholders {
+			return placeholder, nil
+		}
+		return nil, fmt.Errorf("block %s of peer %s: %w", c, id, blockstore.ErrHashMismatch)
 	})
 }
 

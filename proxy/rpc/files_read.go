@@ -56,7 +56,11 @@ func (a *filesAPI) runOnView(r *http.Request, req *cmds.Request, res cmds.Respon
 		res = beforeEmit{res, func() { release(); endTurn() }}
 	}
 	err = run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
-		return a.nodeWithRoot(r, root), nil
+		node := a.nodeWithRoot(r, root)
+		if option(r, "with-local") {
+			useLocalityPlaceholders(node, isOffline(r))
+		}
+		return node, nil
 	}))
 	if errors.Is(err, packs.ErrCannotRead) { // a view reads with a context of its own
 		return NoteFailure(ctx, err)

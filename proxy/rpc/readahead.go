@@ -16,9 +16,35 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// withReadAhead serves the commands that walk DAGs on a copy of a node that reads ahead.
+// withReadAhead serves the commands that walk DAGs on copies of a node that read ahead. Commands
+// that need only links get placeholders for cold leaves, so nothing is requested from the place.
 func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handler, error) {
-	service := readahead.New(node.Blocks, ipfs.ColdReads(node))
+	content, err := readingAhead(k, node, ipfs.ColdReads(node))
+	if err != nil {
+		return nil, err
+	}
+	node = ipfs.CopyNode(node)
+	usePlaceholders(node)
+	links, err := readingAhead(k, node, nil)
+	if err != nil {
+		return nil, err
+	}
+	others = withPlaceholdersIf(needsOnlyLinks, others)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch t := traitsOf(commandOf(r)); {
+		case t.walks && t.links:
+			links.ServeHTTP(w, r)
+		case t.walks:
+			content.ServeHTTP(w, r)
+		default:
+			others.ServeHTTP(w, r)
+		}
+	}), nil
+}
+
+// readingAhead serves all commands on a copy of a node that reads ahead. cold may be nil.
+func readingAhead(k kubo, node *core.IpfsNode, cold readahead.Cold) (http.Handler, error) {
+	service := readahead.New(node.Blocks, cold)
 	node = ipfs.CopyNode(node)
 	allowed := ipfs.DenylistsOf(node).Blocks(service.Blocks)
 	node.DAG = boundSessions{merkledag.NewDAGService(allowed)}
@@ -41,10 +67,6 @@ func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handl
 		}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !traitsOf(commandOf(r)).walks {
-			others.ServeHTTP(w, r)
-			return
-		}
 		commands.ServeHTTP(w, withWrapper(r, wrap))
 	}), nil
 }

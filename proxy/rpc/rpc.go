@@ -92,6 +92,8 @@ func New(o Options) (*API, error) {
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
 		next = withContextIf(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.intercept(next)))
+		next = withContextIf(ipfsblocks.ForBulkReader, readsInBulk, next)
+		next = withContextIf(ipfsblocks.FromPlace, verifiesBlocks, next)
 		return withContextIf(o.ForReads, onlyReads, settings.intercept(proxy.WithConsistency(
 			withAllOwners(withAcks(withWrite(o.Writes, next))))))
 	}
@@ -113,14 +115,25 @@ func New(o Options) (*API, error) {
 	whole["repo/gc"] = collectAll(o.Peers, own)
 	whole["repo/stat"] = statCluster(kubo, o, blocks)
 	whole["stats/repo"] = whole["repo/stat"]
-	whole[""] = common(byBlocks(own, withLinkCache(cluster), writing))
+	cluster = withLinkCache(withPlaceholdersIf(needsOnlyLinks, cluster))
+	whole[""] = common(byBlocks(own, cluster, writing))
 	whole["pin/remote/add"] = pinRemotely(o, links, whole[""])
 	addressed := member.NewRouter(o.Peers, withoutSearch(blocks, alone), withoutSearch(blocks, whole),
 		o.Logger)
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members),
-		"block/get": withAcks(members)}) // for the status of an unreadable block
+		"block/get": blocksForMembers(o, members)})
 	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
 	return &API{Clients: checkInput(o, routed)}, nil
+}
+
+// blocksForMembers serves the requests of clusterBlocks.Get. withAcks sets the status of an
+// unreadable block.
+func blocksForMembers(o Options, commands http.Handler) http.Handler {
+	has := func(name string) func(*http.Request) bool {
+		return func(r *http.Request) bool { return option(r, name) }
+	}
+	return withContextIf(o.ForReads, has(cacheOption),
+		withAcks(withPlaceholdersIf(has(placeholderOption), commands)))
 }
 
 // checkInput refuses a client's request with bad options, IDs or addresses before it is routed.

@@ -12,6 +12,8 @@ type traits struct {
 	settings settingsUse
 	reads    bool   // only reads content, so it works on a full peer, and its client may pause
 	walks    bool   // reads the blocks below its arguments in order; see scopeOf
+	bulk     bool   // reads its content once, so cold blocks do not enter the cache
+	links    bool   // needs only the links and sizes of blocks; see usePlaceholders
 	stores   bool   // stores or fetches content, on another member if this peer is full
 	creates  bool   // stores new blocks, and pins them only with an option
 	keys     bool   // uses the cluster's keys
@@ -73,12 +75,20 @@ func traitsOf(command string) traits {
 		return traits{locks: true}
 	case "refs/local", "repo/ls":
 		return traits{blocks: allBlocks}
-	case "block/rm", "pin/verify":
+	case "block/rm":
 		return traits{blocks: allBlocks, items: true}
-	case "block/get", "block/stat", "dag/get", "dag/resolve", "object/diff", "resolve":
+	case "pin/verify":
+		return traits{blocks: allBlocks, items: true, links: true}
+	case "block/stat":
+		return traits{blocks: offlineBlocks, reads: true, links: true}
+	case "block/get", "dag/get", "dag/resolve", "object/diff", "resolve":
 		return traits{blocks: offlineBlocks, reads: true}
-	case "cat", "dag/export", "dag/stat", "get", "ls", "refs":
+	case "cat", "get", "ls":
 		return traits{blocks: offlineBlocks, reads: true, walks: true}
+	case "dag/export":
+		return traits{blocks: offlineBlocks, reads: true, walks: true, bulk: true}
+	case "dag/stat", "refs":
+		return traits{blocks: offlineBlocks, reads: true, walks: true, links: true}
 	case "pin/add":
 		return traits{blocks: offlineBlocks, stores: true}
 
@@ -195,6 +205,13 @@ func pinsUpload(r *http.Request) bool {
 }
 
 func onlyReads(r *http.Request) bool { return traitsOf(commandOf(r)).reads }
+
+func readsInBulk(r *http.Request) bool { return traitsOf(commandOf(r)).bulk }
+
+func needsOnlyLinks(r *http.Request) bool { return traitsOf(commandOf(r)).links }
+
+// verifiesBlocks reports whether a request looks for damage, which a cached copy would hide.
+func verifiesBlocks(r *http.Request) bool { return commandOf(r) == "repo/verify" }
 
 // storesUnpinned reports whether a request stores blocks that neither a pin nor the files keep, and
 // may contact the network.

@@ -282,6 +282,10 @@ func (c *coldBench) measureStreams() {
 		c.row(name, "60 MiB/s; 1.1", "%s; %.3f bytes fetched for each", text,
 			float64(use.bytes)/benchStream)
 	}
+	// The later streams push this file out of the cache, before measureFetch reads it.
+	stream("`cat`", func() io.ReadCloser {
+		return c.open(http.MethodPost, c.holder.API+"/api/v0/cat?arg="+c.pinned, "")
+	})
 	stream("a cold stream", func() io.ReadCloser {
 		return c.open(http.MethodGet, c.holder.Gateway+gateway, span(0, benchStream))
 	})
@@ -293,9 +297,6 @@ func (c *coldBench) measureStreams() {
 	stream("a CAR", func() io.ReadCloser {
 		return c.open(http.MethodGet, fmt.Sprintf("%s%s?format=car&entity-bytes=%d:%d",
 			c.holder.Gateway, gateway, benchStream, 2*benchStream-1), "")
-	})
-	stream("`cat`", func() io.ReadCloser {
-		return c.open(http.MethodPost, c.holder.API+"/api/v0/cat?arg="+c.pinned, "")
 	})
 	object := func(through *Peer) func() io.ReadCloser {
 		return func() io.ReadCloser {

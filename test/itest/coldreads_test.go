@@ -159,6 +159,8 @@ const (
 type coldFiles struct {
 	shared, leaf, small, tiny string
 	forVisitors               []string
+	forGet                    string
+	outputs                   map[string]string // of linkCommands, from before shared was cold
 }
 
 func startColdReaders(t *testing.T) (c coldReaders, files coldFiles) {
@@ -175,6 +177,12 @@ func startColdReaders(t *testing.T) (c coldReaders, files coldFiles) {
 	refs, err := c.holder.RPC("refs", files.shared, "encoding=text")
 	testkit.Must(t, err)
 	files.leaf = strings.Fields(refs)[0]
+	files.outputs = make(map[string]string)
+	for _, command := range linkCommands(files) {
+		files.outputs[command], err = c.holder.rpcLine(command)
+		testkit.Must(t, err)
+	}
+	files.forGet = add(readSize, "cid-version=1")
 	files.small = add(1000, "cid-version=1")
 	for range 4 {
 		files.forVisitors = append(files.forVisitors, add(readSize, "cid-version=1"))
@@ -199,6 +207,7 @@ func startColdReaders(t *testing.T) (c coldReaders, files coldFiles) {
 func TestColdReaders(t *testing.T) {
 	t.Parallel()
 	c, files := startColdReaders(t)
+	t.Run("links need no leaves", func(t *testing.T) { c.checkLinkRequests(t, files) })
 	t.Run("a failed read is no absence", func(t *testing.T) {
 		c.watch.set(0, true)
 		defer c.watch.set(0, false)
@@ -243,7 +252,6 @@ func (c coldReaders) checkRefusals(t *testing.T, p *Peer, files coldFiles) {
 	}
 	for _, command := range [][]string{{"cat", files.shared}, {"cat", files.small},
 		{"get", files.shared}, {"dag/export", files.shared}, {"dag/get", files.leaf},
-		{"dag/stat", files.shared},
 		{"block/get", files.leaf}, {"block/get", files.leaf, "offline=true"},
 		{"cat", files.small, "offline=true"}, {"files/stat", "/ipfs/" + files.small}} {
 		out, err := p.RPC(command[0], command[1:]...)
@@ -336,9 +344,14 @@ func (c coldReaders) checkRequests(t *testing.T, files coldFiles) {
 		{"second read of S3", object, 0, 0},
 		{"member", visit(c.other, 3, ""), readSize, many},
 		{"after a member", visit(c.holder, 3, ""), readSize, many},
-		{"cat", rpc(c.holder, "cat", files.shared), readSize, many},
-		{"get", rpc(c.holder, "get", files.shared), readSize, many},
+		{"export by a member", rpc(c.other, "dag/export", files.shared, "offline=true"), readSize, 1},
 		{"dag export", rpc(c.holder, "dag/export", files.shared), readSize, many},
+		{"block get by a member", rpc(c.other, "block/get", files.leaf, "offline=true"), leaf, 1},
+		{"second block get", rpc(c.other, "block/get", files.leaf, "offline=true"), 0, 0},
+		{"cat", rpc(c.holder, "cat", files.shared), readSize - leaf, many},
+		{"second cat", rpc(c.holder, "cat", files.shared), 0, 0},
+		{"get", rpc(c.holder, "get", files.forGet), readSize, many},
+		{"second get", rpc(c.holder, "get", files.forGet), 0, 0},
 	} {
 		c.watch.take()
 		err := row.read()

@@ -11,19 +11,21 @@ import (
 // and the kind that comes later in this table wins. A backup that calls a reader's code thus stays
 // a background job.
 //
-//	kind              marked by   its blocks  on a full store  cold blocks that it reads
-//	writer            nothing     kept        see spacePolicy  not cached
-//	replicator        AsCopies    kept        see spacePolicy  not cached
-//	reader            ForReader   kept        dropped          not cached
-//	backgroundJob     CacheOnly   cached      dropped          not cached
-//	anonymousVisitor  ForVisitor  cached      dropped          cached, and limited by coldread
-//	knownVisitor      Identified  cached      dropped          cached
+//	kind              marked by      its blocks  on a full store  cold blocks that it reads
+//	writer            nothing        kept        see spacePolicy  not cached
+//	replicator        AsCopies       kept        see spacePolicy  not cached
+//	reader            ForReader      kept        dropped          cached
+//	bulkReader        ForBulkReader  kept        dropped          not cached
+//	backgroundJob     CacheOnly      cached      dropped          not cached
+//	anonymousVisitor  ForVisitor     cached      dropped          cached, and limited by coldread
+//	knownVisitor      Identified     cached      dropped          cached
 type callerKind uint8
 
 const (
 	writer callerKind = iota
 	replicator
 	reader
+	bulkReader
 	backgroundJob
 	anonymousVisitor
 	knownVisitor
@@ -39,7 +41,7 @@ func (k callerKind) onlyReads() bool { return k >= reader }
 func (k callerKind) isVisitor() bool { return k >= anonymousVisitor }
 
 // cachesCold reports whether the cold blocks that the caller reads enter the cache.
-func (k callerKind) cachesCold() bool { return k.isVisitor() }
+func (k callerKind) cachesCold() bool { return k == reader || k.isVisitor() }
 
 func classOf(ctx context.Context) packs.Class {
 	if IsCacheOnly(ctx) {
@@ -56,6 +58,10 @@ func AsCopies(ctx context.Context) context.Context { return withCaller(ctx, repl
 // they are dropped, and the request continues.
 func ForReader(ctx context.Context) context.Context { return withCaller(ctx, reader) }
 
+// ForBulkReader is ForReader for content that is read once, such as an export. Its cold blocks
+// would only push others out of the cache.
+func ForBulkReader(ctx context.Context) context.Context { return withCaller(ctx, bulkReader) }
+
 // CacheOnly marks work that must not keep any block, such as a backup, a check, or a read for
 // another member. Its reads do not count as a use, and blocks that it stores are only cached.
 func CacheOnly(ctx context.Context) context.Context { return withCaller(ctx, backgroundJob) }
@@ -69,6 +75,9 @@ func Identified(ctx context.Context) context.Context { return withCaller(ctx, kn
 
 // IsCacheOnly reports whether a context belongs to a background job or a visitor.
 func IsCacheOnly(ctx context.Context) bool { return optionsOf(ctx).caller >= backgroundJob }
+
+// CachesCold reports whether the cold blocks that are read with a context enter the cache.
+func CachesCold(ctx context.Context) bool { return optionsOf(ctx).caller.cachesCold() }
 
 // IsVisitor reports whether a context belongs to a visitor.
 func IsVisitor(ctx context.Context) bool { return optionsOf(ctx).caller.isVisitor() }

@@ -1,5 +1,6 @@
 // Package coldread serves the readers of cold blocks. It passes on their hints, limits the requests
-// of anonymous visitors, and gets a visitor's block from the members if the place fails.
+// of anonymous visitors, and gets a visitor's block from the members if the place fails. Readers
+// that need only links get placeholders for cold leaves.
 //
 // Promise: anonymous visitors cause at most 100 requests a second for cold blocks below 64 KiB, in
 // this peer's place and in those of the members together. Larger blocks are not limited, because
@@ -45,6 +46,7 @@ type Index interface {
 	ColdSize(multihash.Multihash) (size int, cold bool)
 	Hint(...multihash.Multihash)
 	IsLeaf(cid.Cid) bool
+	Stored(multihash.Multihash) (size int, err error)
 }
 
 // Reads serves the readers of one node. Any goroutine may use it. Its nil value has no cold blocks
@@ -74,7 +76,9 @@ func (r *Reads) IsCold(c cid.Cid) bool {
 }
 
 // IsColdLeaf reports whether a block is cold and has no links, so that a walk need not read it.
-func (r *Reads) IsColdLeaf(c cid.Cid) bool { return r.IsCold(c) && r.index.IsLeaf(c) }
+func (r *Reads) IsColdLeaf(c cid.Cid) bool {
+	return r.IsCold(c) && (c.Type() == cid.Raw || r.index.IsLeaf(c))
+}
 
 func (r *Reads) size(c cid.Cid) (size int, cold bool) {
 	if !r.Enabled() {

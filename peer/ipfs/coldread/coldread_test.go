@@ -25,6 +25,7 @@ type allCold struct {
 	blockstore.Blockstore
 	size    int
 	failure error
+	gone    bool // the place does not confirm the objects
 	hints   int
 	puts    int
 }
@@ -35,6 +36,13 @@ func (s *allCold) IsLeaf(cid.Cid) bool                      { return true }
 func (s *allCold) Put(context.Context, block.Block) error   { s.puts++; return nil }
 
 func (s *allCold) Get(context.Context, cid.Cid) (block.Block, error) { return nil, s.failure }
+
+func (s *allCold) Stored(multihash.Multihash) (int, error) {
+	if s.gone {
+		return 0, packs.ErrNotFound
+	}
+	return s.size, nil
+}
 
 func numbered(i int) cid.Cid { return block.NewBlock([]byte(strconv.Itoa(i))).Cid() }
 
