@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"path/filepath"
@@ -109,7 +108,7 @@ type faultyFolder struct {
 const badSuffix = ".bad"
 
 func (f *faultyFolder) readable(ctx context.Context, name string) error {
-	if _, err := f.Folder.ReadAt(ctx, name+badSuffix, nil, 0); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := f.Folder.ReadAt(ctx, name+badSuffix, nil, 0); err == nil {
 		return syscall.EIO
 	}
 	return nil

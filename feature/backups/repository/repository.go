@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -41,6 +42,7 @@ type Repository struct {
 	o        Options
 	catalog  *catalog
 	packSize int // tests make it small
+	hadFiles atomic.Bool
 
 	mu         sync.Mutex
 	unrecorded map[string]bool
@@ -72,11 +74,17 @@ type JobHooks interface {
 	Report(Problem)
 }
 
-// listing returns the files in a folder of the destination. One that is missing has none.
+// listing returns the files in a folder of the destination. A destination that is missing has
+// none, unless it had files before.
 func (repo *Repository) listing(ctx context.Context, dir string) (map[string]folder.File, error) {
 	all, err := repo.o.Folder.List(ctx, dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	switch missing := errors.Is(err, fs.ErrNotExist); {
+	case missing && repo.hadFiles.Load(): // the cause must not pass for a lost file
+		return nil, fmt.Errorf("list %s: the destination is gone; is it mounted? %s", dir, err.Error())
+	case err != nil && !missing:
 		return nil, fmt.Errorf("list %s: %w", dir, err)
+	case len(all) > 0:
+		repo.hadFiles.Store(true)
 	}
 	return all, nil
 }

@@ -6,7 +6,8 @@ import (
 )
 
 // Retention says which snapshots a prune keeps. It always keeps the latest one, and the best one.
-// That is the last complete one, or else the last one with the fewest flaws.
+// That is the last complete one, or else the last one with the fewest flaws. It keeps an
+// unreadable snapshot until a later one is complete, because the wrong bytes may be a proxy's.
 type Retention struct {
 	Last int // the latest snapshots
 	// Daily and Monthly keep the best snapshot of each of the latest days and months that have any,
@@ -25,6 +26,14 @@ func (r Retention) idsToKeep(all []Snapshot) map[string]bool {
 	}
 	for _, s := range all[max(0, len(all)-max(1, r.Last)):] {
 		kept[s.ID] = true
+	}
+	for _, s := range slices.Backward(all) {
+		if s.Complete {
+			break
+		}
+		if s.Error != "" {
+			kept[s.ID] = true
+		}
 	}
 	// The time's layout names the period. The empty one is all of time.
 	for layout, count := range map[string]int{"": 1, "2006-01-02": r.Daily, "2006-01": r.Monthly} {
