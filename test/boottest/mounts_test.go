@@ -25,7 +25,7 @@ func TestPeerStartsWithoutItsVolumes(t *testing.T) {
 	h.add("/etc/underlay/underlay.env", "UNDERLAY_STORAGE_COLD=/mnt/underlay-cold/own\n"+
 		"UNDERLAY_STORAGE_MAX=32MiB\nUNDERLAY_BACKUP_TO=/mnt/underlay-backups/own")
 	h.sh("sudo underlay init --public-network=false </dev/null")
-	h.await("sudo ls /srv/cold/own/*/tokens", "-")
+	h.await("sudo find /srv/cold/own", "/tokens/")
 	h.await("head -c 60M /dev/urandom >large; sudo underlay add -q large >cid", "")
 
 	for _, fault := range []struct{ name, begin, end string }{
