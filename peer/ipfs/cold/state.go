@@ -18,19 +18,58 @@ import (
 // is not lost with a damaged file.
 const dirPrefix, stateName = "cold-", "state.json"
 
+// markState says which place has a store's marker. It follows from state.Place and the setting.
+//
+//	from             to           when
+//	unmarked         markedHere   Renew has written the marker, or Attach has found it
+//	markedElsewhere  markedHere   Attach has found a copy of the store in the new place
+//	markedElsewhere  unmarked     Attach has given up the old place, which no block needs
+type markState uint8
+
+const (
+	// unmarked: the store has written to no place, or its record was damaged.
+	unmarked markState = iota
+	// markedHere: the place of the setting has the marker, and may have packs.
+	markedHere
+	// markedElsewhere: the setting has changed since the last start. Attach ends this state.
+	markedElsewhere
+)
+
 // state is the local record of a store. A restored disk has an older one.
 type state struct {
-	// Place is the address of the place that has the store's marker; empty: none has it yet.
+	// Place is the address of the place that has the store's marker. It is empty while the store is
+	// unmarked. Only becomeMarked and becomeUnmarked change Place and Owner.
 	Place string `json:"place,omitempty"`
-	Owner Owner  `json:"owner"` // in the marker
-	// Own has the tokens that this disk has written and not yet removed, oldest first.
+	// Owner is the content of the marker, as this disk has last written it.
+	Owner Owner `json:"owner"`
+	// Own has the tokens that this disk has written and not yet removed, oldest first. A token is
+	// here before it is in the place.
 	Own []string `json:"own,omitempty"`
-	// Foreign has the tokens of other disks that the last round has found.
+	// Foreign has the tokens of other disks that the last round has found. None of them is in Own.
 	Foreign []string `json:"foreign,omitempty"`
-	// Round counts the rounds, and Quiet those since a new foreign token.
+	// Round counts the rounds that have written their token. A change of the place keeps the count,
+	// because retired packs refer to it.
 	Round uint64 `json:"round"`
+	// Quiet counts the rounds since a new foreign token. It is at most Round.
 	Quiet uint64 `json:"quiet"`
 }
+
+// markIn returns the state of the store for a peer whose setting names a place.
+func (st state) markIn(p *Place) markState {
+	switch st.Place {
+	case "":
+		return unmarked
+	case p.address():
+		return markedHere
+	}
+	return markedElsewhere
+}
+
+// becomeMarked records that a place has the store's marker.
+func (st *state) becomeMarked(p *Place, owner Owner) { st.Place, st.Owner = p.address(), owner }
+
+// becomeUnmarked forgets the place with its tokens.
+func (st *state) becomeUnmarked() { *st = state{Round: st.Round} }
 
 // FindDir returns the directory of the store in a folder of packs, or "".
 func FindDir(packs string) (string, error) {
@@ -75,26 +114,27 @@ func (p *Place) Open(packs string) (*Store, error) {
 // Attach handles a change of the place. needed says that some blocks are only in the store. It then
 // refuses another place, unless that has a copy of the store.
 func (s *Store) Attach(ctx context.Context, needed bool) error {
-	was, now := s.read().Place, s.place.address()
+	was := s.read()
+	mark := was.markIn(s.place)
 	switch {
-	case was == now || was == "" && !needed:
+	case mark == markedHere, mark == unmarked && !needed:
 		return nil
 	case !needed:
-		return s.change(func(st *state) { *st = state{Round: st.Round} })
+		return s.change((*state).becomeUnmarked)
 	}
 	if _, err := s.place.stat(ctx, s.path(markerName)); err != nil {
 		remedy := "name the place that has them"
-		if was != "" {
-			remedy = "set it back to " + was + ", or copy the store to the new place first"
+		if mark == markedElsewhere {
+			remedy = "set it back to " + was.Place + ", or copy the store to the new place first"
 		}
 		return fmt.Errorf("this peer has cold packs in the store %s, which it cannot find in "+
 			"storage.cold; %s: %w", s.id, remedy, err)
 	}
-	return s.change(func(st *state) { st.Place = now })
+	return s.change(func(st *state) { st.becomeMarked(s.place, st.Owner) })
 }
 
 // InUse reports whether the store has ever written to its place.
-func (s *Store) InUse() bool { return s.read().Place != "" }
+func (s *Store) InUse() bool { return s.read().markIn(s.place) != unmarked }
 
 func (s *Store) read() state {
 	s.mu.Lock()

@@ -182,7 +182,7 @@ func (s *Store) mark(ctx context.Context, owner Owner) error {
 	if err != nil && !errors.Is(err, folder.ErrLocked) {
 		return err
 	}
-	return s.change(func(st *state) { st.Place, st.Owner = s.place.address(), owner })
+	return s.change(func(st *state) { st.becomeMarked(s.place, owner) })
 }
 
 // timeOf returns when a token was written, by the clock of its disk; zero: unknown.
