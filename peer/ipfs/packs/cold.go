@@ -105,7 +105,7 @@ type coldPacks struct {
 	packs  map[uint32]*pack // with an object; a change needs Store.mu too
 	doomed map[string]bool  // the names of the objects whose deletion has begun
 	totals coldTotals
-	health coldHealth
+	health placeHealth
 }
 
 // coldTotals are running totals over all uploaded packs.

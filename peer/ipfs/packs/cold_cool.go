@@ -67,7 +67,7 @@ func (s *Store) cool(ctx context.Context, p *pack) error {
 	if err != nil {
 		return err
 	}
-	return s.deleteFile(p, func() bool { return p.object == o && s.cold.currentHealth().doubt == nil })
+	return s.deleteFile(p, func() bool { return p.object == o && s.cold.currentHealth().trusted() })
 }
 
 // readBack reads the last block of an object, which shows that it is whole and readable.
@@ -151,7 +151,7 @@ func (s *Store) markCold(p *pack) {
 	s.cold.update(p, func() { p.object.cold = true })
 	delete(s.packs, p.number)
 	delete(s.dirty, p)
-	if s.cold.currentHealth().doubt != nil {
+	if !s.cold.currentHealth().trusted() {
 		s.losses.listed.Add(1)
 	}
 }
@@ -221,7 +221,7 @@ func (s *Store) awaitDisk(ctx context.Context, deleted int64) bool {
 func (s *Store) expectsDeletion() bool {
 	h := s.cold.currentHealth()
 	unproven := !h.proven && h.failures[renewing] != nil
-	if !h.serving || h.doubt != nil || unproven || h.failures[cooling] != nil {
+	if !h.serving || !h.trusted() || unproven || h.failures[cooling] != nil {
 		return false
 	}
 	uploads := h.failures[renewing] == nil && h.failures[uploading] == nil
@@ -242,7 +242,7 @@ func (s *Store) Draining() bool {
 		return false
 	}
 	h := s.cold.currentHealth()
-	return h.doubt == nil && errors.Join(h.failures[:tending]...) == nil
+	return h.trusted() && errors.Join(h.failures[:tending]...) == nil
 }
 
 // UsesPlace reports whether the store has ever written to its place.

@@ -18,32 +18,32 @@ import (
 // This file compares the place with the disk. If that is not possible, the place is in doubt: its
 // blocks are neither lost nor count as copies.
 
-// maxFailedProbes is the number of failed probes in a row that begin a doubt.
-const maxFailedProbes = 2
-
-// setDoubt begins a doubt, or ends it if why is nil.
-func (s *Store) setDoubt(why error) {
+// changePlace is setHealth for a change that may begin or end a doubt.
+func (s *Store) changePlace(change func(*placeHealth)) {
 	s.mu.Lock() // so that no file goes meanwhile
 	defer s.mu.Unlock()
-	var was error
-	s.cold.setHealth(func(h *coldHealth) {
-		if was, h.doubt = h.doubt, why; why != nil {
-			h.doubtSince = time.Now()
-		} else if was != nil { // writers wait for the next attempts
-			h.failures[uploading], h.failures[cooling] = nil, nil
-		}
+	var was, now placeHealth
+	s.cold.setHealth(func(h *placeHealth) {
+		was = *h
+		change(h)
+		now = *h
 	})
 	switch {
-	case was == nil && why != nil:
-		s.opts.Logger.Warn("the cold place is in doubt", "error", why)
+	case was.trusted() && !now.trusted():
+		s.opts.Logger.Warn("the cold place is in doubt", "error", now.doubt)
 		if s.cold.sum().cold > 0 {
 			s.losses.listed.Add(1)
 		}
-	case was != nil && why == nil:
+	case !was.trusted() && now.trusted():
 		s.opts.Logger.Info("the cold place is no longer in doubt")
 		s.cold.recovered.Wake()
 		s.cold.wake()
 	}
+}
+
+// beginDoubt puts the place in doubt, or gives a doubt a new cause.
+func (s *Store) beginDoubt(cause error) {
+	s.changePlace(func(h *placeHealth) { h.noteDoubt(cause) })
 }
 
 // doubtAbout returns ErrCannotRead for a cold copy while the place is in doubt.
@@ -53,7 +53,7 @@ func (c *coldPacks) doubtAbout(at location) error {
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if c.health.doubt == nil {
+	if c.health.trusted() {
 		return nil
 	}
 	return doubtError{c.health.doubt}
@@ -71,7 +71,7 @@ func (c *coldPacks) intact() bool {
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.totals.absent == 0 && (c.health.doubt == nil || c.totals.cold == 0)
+	return c.totals.absent == 0 && (c.health.trusted() || c.totals.cold == 0)
 }
 
 // probe finds out whether the place works, and lists it if that is due. Only one goroutine calls
@@ -83,7 +83,7 @@ func (s *Store) probe(ctx context.Context) error {
 	// Archived objects stay so for hours, and a listing may take a hundred requests.
 	resting := h.archived > 0 && time.Since(h.listed) < c.opts.Round/6
 	archived := errors.Is(err, folder.ErrArchived)
-	if isChanged(err) || err == nil && (h.doubt != nil || h.listingDue) {
+	if isChanged(err) || err == nil && (!h.trusted() || h.listingDue) {
 		if err = nil; !resting {
 			err = s.list(ctx)
 		}
@@ -94,19 +94,7 @@ func (s *Store) probe(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	c.setHealth(func(now *coldHealth) {
-		if now.probeFailure = err; err == nil {
-			now.failedProbes = 0
-		} else {
-			now.failedProbes++
-		}
-		h = *now
-	})
-	if down := h.down(); down != nil {
-		s.setDoubt(down)
-	} else if err == nil && h.archived == 0 && !h.listingDue && !h.listed.Before(h.doubtSince) {
-		s.setDoubt(nil)
-	}
+	s.changePlace(func(h *placeHealth) { h.noteProbe(err) })
 	return err
 }
 
@@ -158,7 +146,7 @@ func (s *Store) list(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	c.setHealth(func(h *coldHealth) { h.listingDue = false })
+	c.setHealth(func(h *placeHealth) { h.listingDue = false })
 	began, known := time.Now(), c.matching(func(*pack) bool { return true })
 	listing, err := c.store.Packs(ctx)
 	archived := 0
@@ -166,20 +154,20 @@ func (s *Store) list(ctx context.Context) error {
 		archived, err = s.judge(known, listing.Objects)
 	}
 	if err != nil {
-		c.setHealth(func(h *coldHealth) { h.listingDue = true })
+		c.setHealth(func(h *placeHealth) { h.listingDue = true })
 		return err
 	}
 	s.noteArchived(archived)
 	s.noteFailure(ctx, takingIn, s.takeInUnknown(ctx, listing.Objects))
-	c.setHealth(func(h *coldHealth) { h.listed = began })
+	c.setHealth(func(h *placeHealth) { h.listed = began })
 	return ctx.Err()
 }
 
 // noteArchived records how many needed packs are archived. Any is a reason for doubt.
 func (s *Store) noteArchived(packs int) {
-	s.cold.setHealth(func(h *coldHealth) { h.archived = packs })
+	s.cold.setHealth(func(h *placeHealth) { h.archived = packs })
 	if packs > 0 {
-		s.setDoubt(fmt.Errorf("packs in %s are archived; restore them to a class that is read at once, "+
+		s.beginDoubt(fmt.Errorf("packs in %s are archived; restore them to a class that is read at once, "+
 			"and remove the rule that archives them", s.cold.opts.Place))
 	}
 }

@@ -210,13 +210,13 @@ func (s *Store) checkPlace() {
 		s.NoteLoss()
 	}
 	if s.cold.revivals.Load() > 0 { // only the old index knew which packs are absent
-		s.setDoubt(errors.New("the place is not listed yet after a rebuild of the index"))
+		s.beginDoubt(errors.New("the place is not listed yet after a rebuild of the index"))
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.cold.ctx, startTimeout)
 	defer cancel()
 	if err := s.cold.store.CheckTokens(ctx); err != nil {
-		s.setDoubt(fmt.Errorf("the place is not checked yet: %s", err.Error()))
+		s.beginDoubt(fmt.Errorf("the place is not checked yet: %s", err.Error()))
 	}
 }
 

@@ -57,8 +57,8 @@ func (o *object) rangeOf(at location) cold.Range {
 // as damaged, and returns ErrNotFound.
 func (s *Store) readObject(ctx context.Context, o *object, f packEntry) ([]byte, error) {
 	c := s.cold
-	if down := c.currentHealth().down(); down != nil { // the reader can ask another member at once
-		return nil, c.cannotRead(ctx, down)
+	if h := c.currentHealth(); h.state == placeDown { // the reader can ask another member at once
+		return nil, c.cannotRead(ctx, h.probeFailure)
 	}
 	data, err := c.store.Read(ctx, o.rangeOf(f.at))
 	if err == nil && checksum(data) != f.at.sum {
@@ -99,7 +99,7 @@ func isChanged(err error) bool {
 
 func (c *coldPacks) listIfChanged(err error) {
 	if isChanged(err) {
-		c.setHealth(func(h *coldHealth) { h.listingDue = true })
+		c.setHealth(func(h *placeHealth) { h.listingDue = true })
 		syncs.Notify(c.probeNow)
 	}
 }
@@ -125,8 +125,8 @@ func (c *coldPacks) confirm(o *object) bool {
 	o.asking.Lock()
 	defer o.asking.Unlock()
 	h := c.currentHealth()
-	if h.doubt != nil || o.wasSeen() || time.Since(h.unanswered) < c.retryEvery() {
-		return h.doubt == nil && o.wasSeen()
+	if !h.trusted() || o.wasSeen() || time.Since(h.unanswered) < c.retryEvery() {
+		return h.trusted() && o.wasSeen()
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
 	defer cancel()
@@ -135,7 +135,7 @@ func (c *coldPacks) confirm(o *object) bool {
 		err = fs.ErrNotExist
 	}
 	if err != nil {
-		c.setHealth(func(h *coldHealth) { h.unanswered = time.Now() })
+		c.setHealth(func(h *placeHealth) { h.unanswered = time.Now() })
 		c.listIfChanged(err)
 		return false
 	}
@@ -169,7 +169,7 @@ func (s *Store) ColdSize(hash multihash.Multihash) (size int, cold bool) {
 // Hint begins to fetch those blocks that are cold, for reads that will follow soon. It does not
 // wait for the place.
 func (s *Store) Hint(hashes ...multihash.Multihash) {
-	if s.cold == nil || s.cold.currentHealth().down() != nil {
+	if s.cold == nil || s.cold.currentHealth().state == placeDown {
 		return
 	}
 	for _, hash := range hashes {

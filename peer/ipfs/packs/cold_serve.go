@@ -44,8 +44,8 @@ func (s *Store) ServeCold(ctx context.Context, hooks ColdHooks) {
 	if c == nil {
 		return
 	}
-	c.setHealth(func(h *coldHealth) { h.serving, h.proven = true, c.totals.cold > 0 })
-	defer c.setHealth(func(h *coldHealth) { h.serving, h.renewed = false, false })
+	c.setHealth(func(h *placeHealth) { h.serving, h.proven = true, c.totals.cold > 0 })
+	defer c.setHealth(func(h *placeHealth) { h.serving, h.renewed = false, false })
 	var running sync.WaitGroup
 	for range uploaders {
 		running.Go(func() {
@@ -78,7 +78,7 @@ func (s *Store) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake
 			return
 		}
 		loop.Advance()
-		if h := c.currentHealth(); !h.proven || h.doubt != nil || task == uploading && !h.renewed {
+		if !c.currentHealth().allows(task) {
 			more, failures = false, 0
 			continue
 		}
@@ -102,7 +102,7 @@ func (s *Store) serveProbes(ctx context.Context) {
 		_ = s.probe(ctx) // ColdStatus has the failure
 		c.store.DropUnread()
 		pause := c.probeEvery() - c.retryEvery()
-		if h := c.currentHealth(); h.doubt != nil && h.archived == 0 {
+		if h := c.currentHealth(); !h.trusted() && h.archived == 0 {
 			pause = 0
 		}
 		if !loop.Sleep(ctx, c.retryEvery(), nil) || pause > 0 && !loop.Sleep(ctx, pause, c.probeNow) {
@@ -144,7 +144,7 @@ func (s *Store) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
 		owner.Cluster, owner.Peer = hooks.Owner(ctx)
 		err = s.cold.store.Renew(ctx, owner, counts)
 	}
-	s.cold.setHealth(func(h *coldHealth) { h.renewed, h.proven = err == nil, h.proven || err == nil })
+	s.cold.setHealth(func(h *placeHealth) { h.noteRenewal(err) })
 	s.noteFailure(ctx, renewing, err)
 	s.cold.wake()
 	return err
@@ -153,7 +153,7 @@ func (s *Store) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
 // tend does the work of a round, after its token. At a start it only lists. It leaves long work to
 // the next round when that is due.
 func (s *Store) tend(ctx context.Context, hooks ColdHooks, counts bool, next time.Time) error {
-	if err := s.list(ctx); err != nil || !counts || s.cold.currentHealth().doubt != nil {
+	if err := s.list(ctx); err != nil || !counts || !s.cold.currentHealth().trusted() {
 		return err
 	}
 	var period time.Duration

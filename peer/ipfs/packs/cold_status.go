@@ -7,52 +7,13 @@ import (
 	"time"
 )
 
-// coldTask is a part of the work on cold packs. A failure of those before tending keeps all local
-// files.
-type coldTask int
-
-const (
-	renewing coldTask = iota
-	uploading
-	cooling
-	tending
-	takingIn
-	coldTasks
-)
-
-// coldHealth is what a store knows about its place.
-type coldHealth struct {
-	serving  bool // ServeCold runs
-	renewed  bool // the last token was written, so the key may write, list and delete
-	proven   bool // renewed was once true, which is enough for files to go
-	failures [coldTasks]error
-
-	doubt        error
-	doubtSince   time.Time // of its latest cause
-	failedProbes int       // in a row
-	probeFailure error
-	unanswered   time.Time // when a write last asked for an object in vain
-
-	listed     time.Time // the beginning of the last complete listing
-	listingDue bool
-	archived   int // needed packs in that listing
-}
-
-// down returns the failure of a place that does not answer.
-func (h coldHealth) down() error {
-	if h.failedProbes < maxFailedProbes {
-		return nil
-	}
-	return h.probeFailure
-}
-
-func (c *coldPacks) currentHealth() coldHealth {
+func (c *coldPacks) currentHealth() placeHealth {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.health
 }
 
-func (c *coldPacks) setHealth(change func(*coldHealth)) {
+func (c *coldPacks) setHealth(change func(*placeHealth)) {
 	c.mu.Lock()
 	change(&c.health)
 	c.mu.Unlock()
@@ -65,7 +26,7 @@ func (s *Store) noteFailure(ctx context.Context, task coldTask, err error) {
 	if ctx.Err() != nil || err == nil && was == nil {
 		return
 	}
-	s.cold.setHealth(func(h *coldHealth) { h.failures[task] = err })
+	s.cold.setHealth(func(h *placeHealth) { h.failures[task] = err })
 	if was == nil {
 		s.opts.Logger.Warn("work on the cold packs has failed; retrying", "error", err)
 	}
