@@ -86,7 +86,7 @@ func TestAnUnreadableObjectHoldsUpNoOther(t *testing.T) {
 	all := d.putCold(1, 2)
 	d.sweepAllBut(all[0], all[4])
 	d.free.Store(testPack)
-	first := d.cold.matching((*pack).isCold)[0].object.name
+	first := d.cold.packs.matching(tierEntry.isNeededCold)[0].object.name
 	d.refuse(func(r *http.Request) bool { return strings.Contains(r.URL.Path, first) })
 	if err := d.tryRound(true); err == nil || !strings.Contains(err.Error(), first) {
 		t.Errorf("the round does not name it: %v", err)
@@ -101,8 +101,8 @@ func TestADirectoryIsVerifiedLikeADisk(t *testing.T) {
 		"on request": func(d *coldDisk) error { return d.Verify(t.Context(), noThrottle, func(Progress) {}) },
 		"regularly": func(d *coldDisk) error {
 			d.cold.opts.Round = time.Microsecond
-			return errors.Join(d.scrubDirectory(t.Context(), 2*time.Microsecond),
-				d.scrubDirectory(t.Context(), 2*time.Microsecond))
+			return errors.Join(d.cold.scrubDirectory(t.Context(), 2*time.Microsecond),
+				d.cold.scrubDirectory(t.Context(), 2*time.Microsecond))
 		},
 	} {
 		d := withDirectory(t)

@@ -97,10 +97,10 @@ func testHooks() ColdHooks {
 
 // tryRound runs a round, or the work of a start.
 func (d *coldDisk) tryRound(counts bool) error {
-	if err := d.renew(d.t.Context(), testHooks(), counts); err != nil {
+	if err := d.cold.renew(d.t.Context(), testHooks(), counts); err != nil {
 		return err
 	}
-	return d.tend(d.t.Context(), testHooks(), counts, farFuture())
+	return d.cold.tend(d.t.Context(), testHooks(), counts, farFuture())
 }
 
 func (d *coldDisk) rounds(n int) {
@@ -108,6 +108,15 @@ func (d *coldDisk) rounds(n int) {
 	for range n {
 		testkit.Must(d.t, d.tryRound(true))
 	}
+}
+
+func (d *coldDisk) uploadNext(ctx context.Context) (bool, error) { return d.cold.uploadNext(ctx) }
+
+func (d *coldDisk) coolNext(ctx context.Context) (bool, error) { return d.cold.coolNext(ctx) }
+
+// matching returns the packs with an object whose records match.
+func (c *coldTier) matching(matches func(*pack) bool) []tierEntry {
+	return c.packs.matching(func(e tierEntry) bool { return matches(&pack{packRecord: e.packRecord}) })
 }
 
 // repeat calls the step of a loop until it finds no work, or fails. Like drain, it rests while the
@@ -143,8 +152,8 @@ func (d *coldDisk) putCold(seed byte, packs int) []Block {
 
 // forgetSeen makes it seem that the place was last asked long ago.
 func (d *coldDisk) forgetSeen() {
-	for _, p := range d.cold.matching(func(*pack) bool { return true }) {
-		p.object.seen.Store(nil)
+	for _, e := range d.cold.packs.matching(func(tierEntry) bool { return true }) {
+		e.object.seen.Store(nil)
 	}
 }
 
@@ -155,7 +164,7 @@ func (d *coldDisk) status() ColdStatus {
 
 func (d *coldDisk) probes(n int) {
 	for range n {
-		_ = d.probe(d.t.Context()) // the tests look at its effects
+		_ = d.cold.probe(d.t.Context()) // the tests look at its effects
 	}
 }
 

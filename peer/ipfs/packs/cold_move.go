@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+
+	"github.com/multiformats/go-multihash"
 )
 
 // errUploaded tells a put to store a block again whose current copy is in an uploaded pack.
@@ -11,14 +14,14 @@ var errUploaded = errors.New("the block must leave its uploaded pack")
 
 // putUploaded puts a block whose copy is in an uploaded pack, and was not read from the disk. It
 // returns ErrNotFound if the block has gone meanwhile.
-func (s *Store) putUploaded(class Class, block Block, at location, state objectState) error {
-	if class == Cached && state.cold {
+func (s *Store) putUploaded(class Class, block Block, at location, e tierEntry) error {
+	if class == Cached && e.state.isCold() {
 		return s.putCopy(block, at.sum)
 	}
 	if err := s.touch(class, block.Hash, at); err != nil {
 		return err
 	}
-	if state.cold && !mayHaveLinks(block.Codec, block.Data) && s.cold.confirm(state.object) {
+	if e.state.isCold() && !mayHaveLinks(block.Codec, block.Data) && s.cold.confirm(e.object) {
 		return nil
 	}
 	return errUploaded
@@ -39,10 +42,10 @@ func (s *Store) storeAgain(blocks []blockCopy) error {
 // rescue replaces a damaged local copy from the place. It reports whether the block has another
 // copy now.
 func (s *Store) rescue(f packEntry) bool {
-	if state := s.cold.stateOf(f.at); state.object == nil || f.at.damaged || state.cold {
-		return state.cold
+	if state := s.cold.entryAt(f.at).state; state != packUploaded || f.at.damaged {
+		return state.isCold()
 	}
-	if ok, _ := s.replaceFromObject(s.cold.ctx, f); !ok { // rescueMissing tries again
+	if ok, _ := s.replaceFromObject(s.cold.lifetime(), f); !ok { // a round tries again
 		return false
 	}
 	s.reportDamage(s.path(f.at.pack, Kept), errDamaged, "replaced", true)
@@ -51,12 +54,8 @@ func (s *Store) rescue(f packEntry) bool {
 
 // replaceFromObject stores a block again from its object, and reports whether that has it intact.
 func (s *Store) replaceFromObject(ctx context.Context, f packEntry) (bool, error) {
-	state := s.cold.stateOf(f.at)
-	if state.object == nil || state.absent {
-		return false, nil
-	}
-	data, _, err := s.cold.store.ReadNow(ctx, state.object.rangeOf(f.at))
-	if err != nil || checksum(data) != f.at.sum {
+	data, intact, err := s.cold.readIntact(ctx, f.at)
+	if !intact {
 		return false, err
 	}
 	if err := s.moveSafely([]blockCopy{{f, data}}); err != nil {
@@ -66,26 +65,23 @@ func (s *Store) replaceFromObject(ctx context.Context, f packEntry) (bool, error
 	return true, nil
 }
 
-// rescueSome gives the next few damaged blocks their turn. Only the loop of rounds calls it.
-func (s *Store) rescueSome(ctx context.Context) error {
-	missing, err := s.Missing(s.cold.lastRescue, rescuesPerRound)
+// rescueDamaged tries up to limit damaged blocks once more in their objects. An operator may have
+// restored those, and no member may have another copy. It begins after a hash, and returns the one
+// for the next call. nil is the beginning.
+func (s *Store) rescueDamaged(ctx context.Context, after multihash.Multihash,
+	limit int) (next multihash.Multihash, err error) {
+	missing, err := s.Missing(after, limit)
 	if err != nil {
-		return err
+		return after, err
 	}
-	if s.cold.lastRescue = nil; len(missing) == rescuesPerRound {
-		s.cold.lastRescue = missing[len(missing)-1].Hash
+	if len(missing) == limit {
+		next = missing[len(missing)-1].Hash
 	}
-	return s.rescueMissing(ctx, missing)
-}
-
-// rescueMissing tries damaged blocks once more in their objects. An operator may have restored
-// those, and no member may have another copy.
-func (s *Store) rescueMissing(ctx context.Context, missing []MissingBlock) error {
-	return eachObject(ctx, missing, func(m MissingBlock) error {
+	return next, eachObject(ctx, missing, func(m MissingBlock) error {
 		at, err := s.find(m.Hash)
 		if err == nil && at.damaged {
 			if _, err := s.replaceFromObject(ctx, packEntry{m.Hash, at}); err != nil {
-				return s.cold.cannotRead(ctx, err)
+				return cannotRead(ctx, err)
 			}
 		}
 		if errors.Is(err, ErrNotFound) {
@@ -156,7 +152,7 @@ func (b batch) switchTo(old packEntry, at location) error {
 		return err
 	}
 	at.used, at.found = now.used, now.found
-	return b.set(p, old.hash, at)
+	return b.set(old.hash, at)
 }
 
 // release ends reservations of packs.
@@ -186,9 +182,13 @@ func (s *Store) currentCopies(listed []packEntry) (current []packEntry, err erro
 	return current, nil
 }
 
-// moveLocal moves blocks out of the local file of an uploaded pack. It leaves unreadable ones to
-// the object.
-func (s *Store) moveLocal(blocks []packEntry) error {
+// moveLocal moves the current ones of some copies out of the local file of an uploaded pack. It
+// leaves unreadable ones to the object.
+func (s *Store) moveLocal(listed []packEntry) error {
+	blocks, err := s.currentCopies(listed)
+	if err != nil {
+		return err
+	}
 	var some []blockCopy
 	for _, f := range blocks {
 		data, err := s.readBlock(nil, f.at)
@@ -199,4 +199,69 @@ func (s *Store) moveLocal(blocks []packEntry) error {
 		}
 	}
 	return s.moveSafely(some)
+}
+
+// keepLinksLocal makes sure that no walk needs the object of an uploaded pack. It moves the blocks
+// with links out of the pack. It also flags the leaves that an earlier release, a crash or a
+// rebuild has left unflagged in the index.
+func (s *Store) keepLinksLocal(listed []packEntry) error {
+	if err := s.moveLocal(withLinks(listed)); err != nil {
+		return err
+	}
+	leaves := slices.DeleteFunc(slices.Clone(listed), func(f packEntry) bool { return !f.at.leaf })
+	current, err := s.currentCopies(leaves)
+	for _, f := range current {
+		if err == nil && !f.at.leaf {
+			err = s.flagLeaf(f.hash, f.at.sum, int(f.at.length))
+		}
+	}
+	return err
+}
+
+// reclaimUploaded is Reclaim for the local files of uploaded packs. It needs no request.
+func (s *Store) reclaimUploaded(ctx context.Context) (freed int64, err error) {
+	for _, number := range s.cold.numbersIn(packUploaded) {
+		e := s.cold.entry(number)
+		if !e.wastes(coldWaste) {
+			continue
+		}
+		blocks, err := s.cold.listedBlocks(ctx, number)
+		if err == nil {
+			err = s.moveLocal(blocks)
+		}
+		if err == nil {
+			err = s.cold.deleteEmptyFile(number)
+		}
+		if err != nil {
+			return freed, fmt.Errorf("free space of pack %d: %w", number, err)
+		}
+		freed += e.end - e.live
+	}
+	return freed, nil
+}
+
+// takeInBlocks adds the blocks of a cold pack to the index, where that has no usable copy. It
+// reports whether there was such a block.
+func (s *Store) takeInBlocks(number uint32, blocks []packEntry) (revived bool, err error) {
+	err = s.edit(func(b batch) error {
+		seen := make(map[string]bool, len(blocks))
+		for _, f := range blocks {
+			known, err := lookUp(b.db, f.hash)
+			if err == nil && known.class == Kept && !s.isLost(known) || seen[string(f.hash)] {
+				continue
+			}
+			if seen[string(f.hash)] = true; err == nil {
+				err = b.forget(f.hash, known)
+			}
+			if err != nil && !errors.Is(err, ErrNotFound) {
+				return err
+			}
+			f.at.pack, f.at.used, revived = number, s.generation.Load(), true
+			if err := b.set(f.hash, f.at); err != nil {
+				return err
+			}
+		}
+		return s.setRecords(b.Batch, number)
+	})
+	return revived, err
 }

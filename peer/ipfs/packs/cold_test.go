@@ -182,7 +182,7 @@ func TestRequestsOfWrites(t *testing.T) {
 	d.free.Store(testPack)
 	gets, _, _ = d.requestsOf(func() {
 		_, err := d.Reclaim(t.Context(), SweptWaste)
-		testkit.Must(t, errors.Join(err, d.rewriteWasteful(t.Context(), farFuture())))
+		testkit.Must(t, errors.Join(err, d.cold.rewriteWasteful(t.Context(), farFuture())))
 	})
 	if gets != 1 {
 		t.Errorf("a collection that rewrites one pack: %d GET", gets)

@@ -8,19 +8,16 @@ import (
 	"os"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/underlay/underlay/internal/pbscan"
-	"github.com/underlay/underlay/peer/ipfs/cold"
 )
-
-// stayingShare is the share of blocks with links from which a pack is not worth an upload.
-const stayingShare = 0.9
 
 // awaitsUpload reports whether a pack is, or will soon be, uploaded. The caller holds mu.
 func (s *Store) awaitsUpload(p *pack) bool {
-	return p.class == Kept && p.object == nil && s.writerOf(p) == nil && !p.stays &&
-		!p.isSmall(s.fullAt)
+	if p.class != Kept || s.writerOf(p) != nil || p.isSmall(s.fullAt) {
+		return false
+	}
+	state := s.cold.entry(p.number).state
+	return state == packLocal || state == packUploading
 }
 
 // reserveUpload returns the oldest pack that nobody uploads or empties yet, or nil.
@@ -39,8 +36,10 @@ func (s *Store) reserveUpload() (oldest *pack) {
 	return oldest
 }
 
-// uploadNext uploads a pack. It reports whether there was one.
-func (s *Store) uploadNext(ctx context.Context) (bool, error) {
+// lendFullPack calls upload for the oldest pack that awaits it, and reports whether there was one.
+// Nobody else uploads or empties the pack meanwhile. A pack that is half waste is compacted
+// instead. After an error, upload may keep using the content.
+func (s *Store) lendFullPack(ctx context.Context, upload func(fullPack) error) (bool, error) {
 	p := s.reserveUpload()
 	if p == nil {
 		return false, nil
@@ -48,31 +47,27 @@ func (s *Store) uploadNext(ctx context.Context) (bool, error) {
 	s.cold.wake() // another uploader may take the next
 	s.mu.Lock()
 	size, wasteful := p.end, p.wastes(coldWaste)
-	if p.uploadName == "" { // every attempt sends the same bytes
-		p.uploadName = cold.NewName()
-	}
-	o := &object{name: p.uploadName, size: size}
 	s.mu.Unlock()
 	if wasteful {
 		s.release(p)
 		return true, s.compact(ctx, p)
 	}
 	defer s.release(p)
-	if err := s.upload(ctx, p, o); err != nil {
+	if err := s.lendContent(p, size, upload); err != nil {
 		return true, fmt.Errorf("upload pack %d: %w", p.number, err)
 	}
 	return true, nil
 }
 
-func (s *Store) upload(ctx context.Context, p *pack, o *object) error {
+func (s *Store) lendContent(p *pack, size int64, upload func(fullPack) error) error {
 	if err := s.Sync(); err != nil {
 		return err
 	}
-	buffer, _ := s.cold.buffers.Get().(*[]byte)
-	if buffer == nil || int64(cap(*buffer)) < o.size {
-		buffer = new(make([]byte, o.size, o.size+o.size/16))
+	buffer, _ := s.packBuffers.Get().(*[]byte)
+	if buffer == nil || int64(cap(*buffer)) < size {
+		buffer = new(make([]byte, size, size+size/16))
 	}
-	content := (*buffer)[:o.size]
+	content := (*buffer)[:size]
 	blocks, err := s.readPack(p, content)
 	if errors.Is(err, io.EOF) || isPackLost(err) {
 		return errors.Join(err, s.FindLost())
@@ -80,18 +75,11 @@ func (s *Store) upload(ctx context.Context, p *pack, o *object) error {
 	if err != nil {
 		return err
 	}
-	if float64(linkBytes(blocks)) >= stayingShare*float64(o.size) {
-		s.cold.buffers.Put(buffer)
-		return s.markStaying(p)
-	}
-	list := encodeColdList(blocks, o.size)
-	if err := s.cold.store.Upload(ctx, o.name, list, content); err != nil {
+	if err := upload(fullPack{p.number, content, blocks}); err != nil {
 		return err
 	}
-	s.cold.buffers.Put(buffer)
-	o.noteSeen()
-	s.step()
-	return s.recordUpload(p, o, list)
+	s.packBuffers.Put(buffer)
+	return nil
 }
 
 // readPack reads a whole pack, and returns its intact blocks with their flags. It marks the others
@@ -147,31 +135,4 @@ func linkBytes(blocks []packEntry) (bytes int64) {
 
 func withLinks(blocks []packEntry) []packEntry {
 	return slices.DeleteFunc(slices.Clone(blocks), func(f packEntry) bool { return !f.at.links })
-}
-
-func (s *Store) markStaying(p *pack) error {
-	defer s.cold.changed.Wake()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.packs[p.number] != p {
-		return nil
-	}
-	p.stays = true
-	return s.saveRecords(pebble.NoSync, p)
-}
-
-// recordUpload gives a pack its object. After a crash before that, a listing takes the object in.
-func (s *Store) recordUpload(p *pack, o *object, list []byte) (err error) {
-	if o.listBytes, err = s.saveColdList(p.number, o, list); err != nil {
-		return err
-	}
-	s.step()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p.uploadName = ""
-	if s.packs[p.number] != p || p.end != o.size { // the file was lost meanwhile
-		return os.Remove(s.coldListPath(p.number, o))
-	}
-	s.cold.update(p, func() { p.object = o })
-	return s.saveRecords(pebble.NoSync, p)
 }

@@ -94,8 +94,8 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 		return 0, err
 	}
 	sure := at.pack >= s.firstPack
-	if state := s.cold.stateOf(at); state.cold {
-		sure = !s.isLost(at) && s.cold.confirm(state.object)
+	if e := s.cold.entryAt(at); e.state.isCold() {
+		sure = !s.isLost(at) && s.cold.confirm(e.object)
 	}
 	if at.damaged || at.class != Kept || !sure {
 		return 0, ErrNotFound
@@ -114,7 +114,7 @@ func (s *Store) find(hash multihash.Multihash) (at location, err error) {
 // readBlock reads and checks the copy of a block, into data if it fits. It returns ErrCold if the
 // copy is only in the place.
 func (s *Store) readBlock(data []byte, at location) ([]byte, error) {
-	if s.cold.stateOf(at).cold {
+	if s.cold.isCold(at) {
 		return nil, ErrCold
 	}
 	defer s.opts.Volume.Begin().End()
@@ -134,7 +134,7 @@ func (s *Store) readBlock(data []byte, at location) ([]byte, error) {
 			return nil, errDamaged
 		case errors.Is(err, os.ErrClosed): // evicted from the open files; reopen it
 			s.files.Remove(at.pack)
-		case isPackLost(err) && s.cold.stateOf(at).cold:
+		case isPackLost(err) && s.cold.isCold(at):
 			return nil, ErrCold
 		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), isPackLost(err):
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
@@ -161,7 +161,7 @@ func (s *Store) file(at location) (*os.File, error) {
 		_ = f.Close()
 		return old, nil
 	}
-	if s.cold.stateOf(at).cold { // an open file would keep its space
+	if s.cold.isCold(at) { // an open file would keep its space
 		s.files.Remove(at.pack)
 		return nil, os.ErrNotExist
 	}

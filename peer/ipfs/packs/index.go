@@ -164,11 +164,11 @@ func (s *Store) fillIndex(db *database.DB, dir string) error {
 	sorter := &entrySorter{db: db, dir: dir, volume: s.opts.Volume, runBytes: sortedRunBytes}
 	defer sorter.close()
 	all := s.byPreference()
-	for _, p := range all {
-		err := s.indexPack(sorter, p)
-		if isPackLost(err) && p.object == nil {
-			delete(s.packs, p.number)
-			s.reportLost(p.number, err)
+	for _, number := range all {
+		err := s.indexPack(sorter, number)
+		if isPackLost(err) && !s.cold.entry(number).state.hasObject() {
+			s.forgetFile(number)
+			s.reportLost(number, err)
 			continue
 		}
 		if err != nil {
@@ -198,36 +198,30 @@ func (s *Store) fillIndex(db *database.DB, dir string) error {
 	return b.Commit(pebble.Sync)
 }
 
-// everyPack returns the local and the cold packs. The caller holds mu.
-func (s *Store) everyPack() []*pack {
-	return append(slices.Collect(maps.Values(s.packs)), s.cold.matching((*pack).isCold)...)
+// everyPack returns the numbers of the local and the cold packs. The caller holds mu.
+func (s *Store) everyPack() []uint32 {
+	return append(slices.Collect(maps.Keys(s.packs)), s.cold.numbersIn(packCold, packAbsent)...)
 }
 
 // byPreference returns all packs: cached, absent, cold and then local ones, each oldest first.
-func (s *Store) byPreference() []*pack {
-	rank := func(p *pack) int {
-		switch {
-		case p.class == Cached:
-			return 0
-		case !p.isCold():
-			return 3
-		case p.object.absent:
-			return 1
+func (s *Store) byPreference() []uint32 {
+	var cached, kept []uint32
+	for _, number := range slices.Sorted(maps.Keys(s.packs)) {
+		if s.packs[number].class == Cached {
+			cached = append(cached, number)
+		} else {
+			kept = append(kept, number)
 		}
-		return 2
 	}
-	all := s.everyPack()
-	slices.SortFunc(all, func(a, b *pack) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.number, b.number))
-	})
-	return all
+	return slices.Concat(cached, s.cold.numbersIn(packAbsent), s.cold.numbersIn(packCold), kept)
 }
 
 // blocksToIndex returns the blocks of a pack for a new index, and sets the pack's length.
-func (s *Store) blocksToIndex(p *pack) ([]packEntry, error) {
-	if p.object != nil {
-		return s.listedBlocks(s.cold.ctx, p)
+func (s *Store) blocksToIndex(number uint32) ([]packEntry, error) {
+	if s.cold.entry(number).state.hasObject() {
+		return s.cold.listedBlocks(s.cold.lifetime(), number)
 	}
+	p := s.packs[number]
 	blocks, err := s.contents(p)
 	if err != nil {
 		return nil, err
@@ -243,8 +237,8 @@ func (s *Store) blocksToIndex(p *pack) ([]packEntry, error) {
 }
 
 // indexPack adds the blocks of a pack to a new index.
-func (s *Store) indexPack(sorter *entrySorter, p *pack) error {
-	blocks, err := s.blocksToIndex(p)
+func (s *Store) indexPack(sorter *entrySorter, number uint32) error {
+	blocks, err := s.blocksToIndex(number)
 	if err != nil {
 		return err
 	}
@@ -269,13 +263,10 @@ func (s *Store) recount(db *database.DB) error {
 	}
 	b := db.NewBatch()
 	defer b.Close()
-	for _, p := range s.everyPack() {
-		s.cold.update(p, func() {
-			if p.live = live[p.number]; p.object != nil {
-				p.object.retiredAt = 0 // swept blocks are back
-			}
-		})
-		if err := setRecords(b, p); err != nil {
+	for _, number := range s.everyPack() {
+		s.setLive(number, live[number])
+		s.cold.endRetirement(number) // swept blocks are back
+		if err := s.setRecords(b, number); err != nil {
 			return err
 		}
 	}

@@ -124,7 +124,9 @@ func (s *Store) Keep(hash multihash.Multihash) (leaf bool, err error) {
 }
 
 // isLost reports whether a copy is damaged, or in an absent pack.
-func (s *Store) isLost(at location) bool { return at.damaged || s.cold.stateOf(at).absent }
+func (s *Store) isLost(at location) bool {
+	return at.damaged || s.cold.entryAt(at).state == packAbsent
+}
 
 // FindLost finds packs whose files are gone or too short. Reads of open files do not notice that.
 func (s *Store) FindLost() error {
@@ -201,9 +203,9 @@ func (s *Store) markPacksLost(lost ...lostPack) error {
 			continue
 		}
 		s.reportLost(l.number, l.cause)
-		if p.object != nil { // the place has its blocks
-			s.markCold(p)
-			if err := s.removeFiles(p); err != nil {
+		if s.cold.entry(p.number).state == packUploaded { // the place has its blocks
+			s.cold.markCold(storeUnderLock{s}, p.number)
+			if err := s.removeFiles(p.number, p.class); err != nil {
 				return err
 			}
 			continue
@@ -214,8 +216,7 @@ func (s *Store) markPacksLost(lost ...lostPack) error {
 		}
 		left[l.number] = 0
 		s.abandonWriterOf(p)
-		delete(s.packs, l.number)
-		delete(s.dirty, p)
+		s.forgetFile(l.number)
 		s.files.Remove(l.number)
 	}
 	if err := s.markLost(left); err != nil {

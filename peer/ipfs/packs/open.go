@@ -141,7 +141,7 @@ func (s *Store) reconcileIndex(sizes map[uint32]int64) error {
 	if err := s.recoverPacks(sizes, clean); err != nil {
 		return err
 	}
-	if err := s.indexCold(unindexed); err != nil {
+	if err := s.cold.indexAgain(unindexed); err != nil {
 		return err
 	}
 	if !clean || !checked {
@@ -220,7 +220,7 @@ func (s *Store) resume(sizes map[uint32]int64) {
 	}
 	for class, p := range last {
 		if p == nil || p.end >= s.fullAt || p.listBytes >= maxListBytes || sizes[p.number] != p.end ||
-			p.object != nil {
+			s.cold.entry(p.number).state.hasObject() {
 			continue
 		}
 		if w, err := s.reopen(p); err == nil { // on an error a new pack takes the next block

@@ -55,10 +55,10 @@ var errSampled = errors.New("the sample is complete")
 // leaves, so they would not notice. The first entries are a random sample, because their keys are
 // hashes.
 func (s *Store) isForeign(db *database.DB) (bool, error) {
-	sample, sampled := make(map[*pack][]packEntry), 0
+	sample, sampled := make(map[uint32][]packEntry), 0
 	err := eachLocation(db, func(hash multihash.Multihash, at location) error {
-		if p := s.packOf(at.pack); p != nil && !at.damaged {
-			sample[p] = append(sample[p], packEntry{slices.Clone(hash), at})
+		if _, exists := s.recordOf(at.pack); exists && !at.damaged {
+			sample[at.pack] = append(sample[at.pack], packEntry{slices.Clone(hash), at})
 		}
 		if sampled++; sampled == sampledBlocks {
 			return errSampled
@@ -68,10 +68,13 @@ func (s *Store) isForeign(db *database.DB) (bool, error) {
 	if err != nil && !errors.Is(err, errSampled) {
 		return false, err
 	}
-	for p, entries := range sample {
-		listed, covers := s.readList(p)
-		if p.isCold() {
-			listed, covers, _ = s.readColdList(p) // a damaged list covers nothing
+	for number, entries := range sample {
+		var listed []packEntry
+		var covers int64
+		if p := s.packs[number]; p != nil {
+			listed, covers = s.readList(p)
+		} else {
+			listed, covers, _ = s.cold.readList(number) // a damaged list covers nothing
 		}
 		for _, e := range entries {
 			same := func(l packEntry) bool {

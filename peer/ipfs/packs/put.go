@@ -95,7 +95,7 @@ func (s *Store) awaitAdmission(ctx context.Context, class Class, blocks []Block,
 		if !mayWait || !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrPlaceFull) {
 			return false, err
 		}
-		mayWait = s.awaitDisk(ctx, deleted) // after a failure, the next refusal names that
+		mayWait = s.cold.awaitDisk(ctx, deleted) // after a failure, the next refusal names that
 	}
 }
 
@@ -106,7 +106,7 @@ func (s *Store) hasAll(class Class, blocks []Block) bool {
 		if err != nil || s.isLost(at) || at.class > class || s.touch(class, b.Hash, at) != nil {
 			return false
 		}
-		if state := s.cold.stateOf(at); state.cold && class == Kept && !s.cold.confirm(state.object) {
+		if e := s.cold.entryAt(at); e.state.isCold() && class == Kept && !s.cold.confirm(e.object) {
 			return false
 		}
 	}
@@ -149,11 +149,11 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 func (s *Store) putExisting(class Class, block Block, sum uint32, at location) error {
 	if at.class <= class && !s.isLost(at) {
 		data, err := s.readBlock(nil, at)
-		switch state := s.cold.stateOf(at); {
+		switch e := s.cold.entryAt(at); {
 		case err == nil && bytes.Equal(data, block.Data):
 			err = s.touch(class, block.Hash, at)
-		case state.object != nil && sum == at.sum:
-			err = s.putUploaded(class, block, at, state)
+		case e.state.hasObject() && sum == at.sum:
+			err = s.putUploaded(class, block, at, e)
 		default:
 			err = ErrNotFound
 		}
@@ -193,11 +193,11 @@ type batch struct {
 	database.Batch
 	db    *database.DB // for lookups, which do not see the batch
 	store *Store
-	live  map[*pack]int64 // changes to the packs' live bytes
+	live  map[uint32]int64 // changes to the packs' live bytes
 }
 
 func (s *Store) newBatch(db *database.DB) batch {
-	return batch{Batch: db.NewBatch(), db: db, store: s, live: make(map[*pack]int64)}
+	return batch{Batch: db.NewBatch(), db: db, store: s, live: make(map[uint32]int64)}
 }
 
 // edit locks mu, lets f fill a batch, and commits it. f runs again if the index was damaged.
@@ -222,12 +222,12 @@ func (b batch) append(class Class, block Block, sum uint32) error {
 
 // appendAs is append for a block that keeps the class, the checksum and the age of an entry.
 func (b batch) appendAs(block Block, old location) error {
-	p, at, err := b.write(lane(old.class), block, old.sum)
+	_, at, err := b.write(lane(old.class), block, old.sum)
 	if err != nil {
 		return err
 	}
 	at.used, at.found = old.used, old.found
-	return b.set(p, block.Hash, at)
+	return b.set(block.Hash, at)
 }
 
 // write writes a block to the pack of a lane. The index does not learn of the copy.
@@ -251,20 +251,20 @@ func (b batch) write(l lane, block Block, sum uint32) (*pack, location, error) {
 	}
 	w.head = end
 	w.list = appendItem(w.list, block.Hash, at)
-	b.live[w.pack] += 0 // so that commit stores the new length
+	b.live[at.pack] += 0 // so that commit stores the new length
 	return w.pack, at, nil
 }
 
 // set adds the entry of a block in a pack. The caller has called forget for an old one.
-func (b batch) set(p *pack, hash multihash.Multihash, at location) error {
-	b.live[p] += packedSize(hash, at.length)
+func (b batch) set(hash multihash.Multihash, at location) error {
+	b.live[at.pack] += packedSize(hash, at.length)
 	return b.Set(blockKey(hash), at.encode(), nil)
 }
 
 // forget deletes the entry of a block.
 func (b batch) forget(hash multihash.Multihash, old location) error {
-	if p := b.store.packOf(old.pack); p != nil {
-		b.live[p] -= packedSize(hash, old.length)
+	if _, exists := b.store.recordOf(old.pack); exists {
+		b.live[old.pack] -= packedSize(hash, old.length)
 	}
 	if old.damaged {
 		b.store.counts.missing.Add(-1)
@@ -320,9 +320,11 @@ func (b batch) commit() error {
 		w.pack.end = w.head
 		s.dirty[w.pack] = true
 	}
-	for p, change := range b.live {
-		s.cold.update(p, func() { p.live += change })
-		if err := b.Set(packKey(p.number), p.encode(), nil); err != nil {
+	for number, change := range b.live {
+		record, _ := s.recordOf(number)
+		record.live += change
+		s.setLive(number, record.live)
+		if err := b.Set(packKey(number), record.encode(), nil); err != nil {
 			return err
 		}
 	}

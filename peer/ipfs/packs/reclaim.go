@@ -90,7 +90,7 @@ func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err er
 }
 
 // wastes reports whether removed blocks take more than a share of a pack.
-func (p *pack) wastes(share float64) bool { return float64(p.live) < float64(p.end)*(1-share) }
+func (r packRecord) wastes(share float64) bool { return float64(r.live) < float64(r.end)*(1-share) }
 
 // maxSmallPacks is the number of small packs per class that Merge tolerates.
 const maxSmallPacks = 8
@@ -138,7 +138,7 @@ func byNumber(a, b *pack) int { return cmp.Compare(a.number, b.number) }
 
 // isIdle reports whether a pack is only on the disk, and takes no more blocks. The caller holds mu.
 func (s *Store) isIdle(p *pack) bool {
-	return s.writerOf(p) == nil && p.object == nil && p.reserved == 0
+	return s.writerOf(p) == nil && p.reserved == 0 && !s.cold.entry(p.number).state.hasObject()
 }
 
 // beginEmptying keeps a pack from being uploaded until end is called. ok is false if it is too
@@ -265,19 +265,20 @@ func (s *Store) removePack(p *pack, rebuilds int64) error {
 		return err
 	}
 	defer s.cold.noteDeleted()
-	return s.removeFiles(p)
+	return s.removeFiles(p.number, p.class)
 }
 
+// syncIndex returns when all earlier changes of the index are on the disk.
 func (s *Store) syncIndex() error {
 	return s.read(func(db *database.DB) error { return db.LogData(nil, pebble.Sync) })
 }
 
 // removeFiles removes the local file of a pack, and its list.
-func (s *Store) removeFiles(p *pack) error {
+func (s *Store) removeFiles(number uint32, class Class) error {
 	s.step()
 	defer s.opts.Volume.Begin().End()
-	s.files.Remove(p.number)
-	path := s.path(p.number, p.class)
+	s.files.Remove(number)
+	path := s.path(number, class)
 	if err := os.Remove(path + listSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
@@ -302,13 +303,12 @@ func (s *Store) forgetPack(p *pack, rebuilds int64) error {
 		if err := db.Delete(packKey(p.number), pebble.NoSync); err != nil {
 			return err
 		}
-		if p.stays {
+		if s.cold.entry(p.number).state == packStaying {
 			if err := db.Delete(coldKey(p.number), pebble.NoSync); err != nil {
 				return err
 			}
 		}
-		delete(s.packs, p.number) // before change can rebuild the index
-		delete(s.dirty, p)
+		s.forgetFile(p.number) // before change can rebuild the index
 		return nil
 	})
 }

@@ -136,7 +136,7 @@ func (s *Store) recover(p *pack, blocks []packEntry) error {
 			f.at.pack, f.at.class = p.number, p.class
 			known, err := lookUp(b.db, f.hash)
 			if err == nil {
-				if p.class == Cached || known.class == Kept && !known.damaged && !s.cold.stateOf(known).cold {
+				if p.class == Cached || known.class == Kept && !known.damaged && !s.cold.isCold(known) {
 					continue
 				}
 				err = b.forget(f.hash, known)
@@ -144,7 +144,7 @@ func (s *Store) recover(p *pack, blocks []packEntry) error {
 			if err != nil && !errors.Is(err, ErrNotFound) {
 				return err
 			}
-			if err := b.set(p, f.hash, f.at); err != nil {
+			if err := b.set(f.hash, f.at); err != nil {
 				return err
 			}
 		}

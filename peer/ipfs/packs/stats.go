@@ -45,9 +45,9 @@ func (s *Store) Stats() Stats {
 		} else {
 			all.Kept += p.end
 		}
-		if p.stays {
-			all.Staying += p.end
-		}
+	}
+	for _, number := range s.cold.numbersIn(packStaying) {
+		all.Staying += s.packs[number].end
 	}
 	totals := s.cold.sum()
 	all.Cold = totals.coldLive

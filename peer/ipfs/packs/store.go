@@ -59,8 +59,10 @@ type Store struct {
 	files     *lru.Cache[uint32, *os.File] // for reads
 	firstPack uint32                       // the number of this process's first pack
 
-	fullAt int64      // the length of a full pack
-	cold   *coldPacks // nil without Options.Cold
+	fullAt int64     // the length of a full pack
+	cold   *coldTier // nil without Options.Cold; Store uses only its methods
+
+	packBuffers sync.Pool // of *[]byte, for whole packs
 
 	indexMu sync.Mutex // guards the two fields below
 	index   *index
@@ -87,19 +89,16 @@ type Store struct {
 	background sync.WaitGroup
 }
 
-// pack is one file. Store.mu guards its fields.
+// pack is one file. Store.mu guards its fields. The tier has its state, see packState.
 type pack struct {
 	number    uint32
 	class     Class
 	listBytes int64 // the length of its list when it was last closed; 0 without a list
 	packRecord
 
-	object *object // nil until it is uploaded
 	// reserved counts the uploads of the pack and the moves into it, and emptying its compactions.
 	// They exclude each other.
 	reserved, emptying int
-	uploadName         string // of its object, from the first attempt of its upload
-	stays              bool   // it has almost only blocks with links, so it is not uploaded
 }
 
 // index is an open index with the number of its users.
@@ -213,6 +212,30 @@ func (s *Store) withIndex(f func(*database.DB) error, replace func(*index, error
 			return err
 		}
 	}
+}
+
+// recordOf returns the record of a local or cold pack. The caller holds mu.
+func (s *Store) recordOf(number uint32) (record packRecord, exists bool) {
+	if p := s.packs[number]; p != nil {
+		return p.packRecord, true
+	}
+	e := s.cold.entry(number)
+	return e.packRecord, e.state.isCold()
+}
+
+// setLive sets the live bytes of a local or cold pack. The caller holds mu.
+func (s *Store) setLive(number uint32, live int64) {
+	if p := s.packs[number]; p != nil {
+		p.live = live
+	}
+	s.cold.noteLive(number, live)
+}
+
+// forgetFile takes a pack out of the local ones. The caller holds mu.
+func (s *Store) forgetFile(number uint32) {
+	delete(s.dirty, s.packs[number])
+	delete(s.packs, number)
+	s.cold.noteFileGone(number)
 }
 
 // step lets tests kill the process between two steps.

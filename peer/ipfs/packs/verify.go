@@ -28,12 +28,9 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 	}
 	all := s.allPacks()
 	var at Progress
-	var slow []*pack // a bucket is read only on request
-	if s.cold != nil && s.cold.opts.Place.IsDirectory() {
-		slow = s.cold.matching((*pack).isNeededCold)
-	}
-	for _, p := range slow {
-		at.Total += p.end
+	slow := s.cold.verifiedWithDisk()
+	for _, e := range slow {
+		at.Total += e.end
 	}
 	for _, p := range all {
 		at.Total += p.size
@@ -45,7 +42,7 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 		at.Checked += p.size
 		report(at)
 	}
-	if err := s.verifyObjects(ctx, slow, at, report); err != nil {
+	if err := s.cold.verifyObjects(ctx, slow, at, report); err != nil {
 		return err
 	}
 	return s.noteVerified()

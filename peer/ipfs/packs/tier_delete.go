@@ -30,132 +30,126 @@ const (
 )
 
 // retire notes in which round cold packs have become empty.
-func (s *Store) retire(round uint64) error {
-	outdated := func(p *pack) bool {
-		at := p.object.retiredAt
-		return p.object.cold && (p.live <= 0 != (at != 0) || at > round+1)
-	}
-	all := s.cold.matching(outdated)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all = slices.DeleteFunc(all, func(p *pack) bool { return p.object == nil })
-	for _, p := range all {
-		s.cold.update(p, func() {
-			if p.object.retiredAt = 0; p.live <= 0 {
-				p.object.retiredAt = round + 1
+func (c *coldTier) retire(round uint64) error {
+	outdated := c.packs.matching(func(e tierEntry) bool {
+		return e.state.isCold() && (e.isEmptyCold() != (e.retiredAt != 0) || e.retiredAt > round+1)
+	})
+	s, unlock := c.local.lock()
+	defer unlock()
+	var changed []uint32
+	for _, was := range outdated {
+		if !c.packs.get(was.number).state.isCold() {
+			continue
+		}
+		c.packs.change(was.number, func(e *tierEntry) {
+			e.retiredAt = 0
+			if e.isEmptyCold() {
+				e.retiredAt = round + 1
 			}
 		})
+		changed = append(changed, was.number)
 	}
-	return s.saveRecords(pebble.NoSync, all...)
+	return s.saveRecords(pebble.NoSync, changed...)
 }
 
 // deleteRetired deletes the objects that no disk needs any more.
-func (s *Store) deleteRetired(ctx context.Context) error {
-	c := s.cold
+func (c *coldTier) deleteRetired(ctx context.Context) error {
 	rounds := c.store.Rounds()
-	if err := s.retire(rounds.Count); err != nil || rounds.Quiet < c.quiet {
+	if err := c.retire(rounds.Count); err != nil || rounds.Quiet < c.quiet {
 		return err
 	}
 	if err := c.store.RemoveForeign(ctx); err != nil {
 		return err
 	}
-	due := func(p *pack) bool {
-		at := p.object.retiredAt
-		return p.object.cold && p.live <= 0 && at != 0 && at+c.delay <= rounds.Count+1
+	due := func(e tierEntry) bool {
+		return e.isEmptyCold() && e.retiredAt != 0 && e.retiredAt+c.delay <= rounds.Count+1
 	}
 	daily := rounds.Count%roundsPerDay == 0
 	var names []string
 	if daily { // the bucket may have refused them
-		c.mu.RLock()
-		names = slices.Collect(maps.Keys(c.doomed))
-		c.mu.RUnlock()
+		names = c.packs.doomedNames()
 	}
-	for _, p := range c.matching(due) {
-		name, err := s.doom(ctx, p, due)
+	for _, e := range c.packs.matching(due) {
+		name, err := c.doom(ctx, e.number, due)
 		if err != nil {
-			return fmt.Errorf("delete pack %d: %w", p.number, err)
+			return fmt.Errorf("delete pack %d: %w", e.number, err)
 		}
 		if name != "" {
 			names = append(names, name)
 		}
 	}
 	for _, name := range names {
-		if err := s.deleteObject(ctx, name); err != nil && !errors.Is(err, folder.ErrLocked) {
+		if err := c.deleteObject(ctx, name); err != nil && !errors.Is(err, folder.ErrLocked) {
 			return err
 		}
 	}
 	if daily {
-		return s.deleteLeftovers(ctx)
+		return c.deleteLeftovers(ctx)
 	}
 	return nil
 }
 
 // doom makes sure that nothing will point into a pack again, and returns the name of its object. It
 // returns "" if the pack is no longer due.
-func (s *Store) doom(ctx context.Context, p *pack, due func(*pack) bool) (name string, err error) {
+func (c *coldTier) doom(ctx context.Context, number uint32,
+	due func(tierEntry) bool) (name string, err error) {
 	loops.Of(ctx).Advance()
-	blocks, err := s.listedBlocks(ctx, p)
+	blocks, err := c.listedBlocks(ctx, number)
 	if err == nil {
-		blocks, err = s.currentCopies(blocks)
+		blocks, err = c.local.currentCopies(blocks)
 	}
 	if err == nil && len(blocks) > 0 {
-		s.opts.Logger.Warn("a retired pack is still in use, and stays", "pack", p.number)
+		c.logger.Warn("a retired pack is still in use, and stays", "pack", number)
 		return "", nil
 	}
 	if err == nil {
-		err = s.syncIndex()
+		err = c.local.syncIndex()
 	}
 	if err != nil {
 		return "", err
 	}
-	s.step()
+	c.step()
 	// Only a rebuild of the index can have revived a block meanwhile, and that ends the retirement.
-	err = s.forgetObject(p, due, func(list string) error {
-		name = p.object.name
-		if err := os.Rename(list, s.doomedPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err = c.forgetObject(number, due, func(o *object, list string) error {
+		name = o.name
+		if err := os.Rename(list, c.doomedPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		s.cold.mu.Lock()
-		defer s.cold.mu.Unlock()
-		s.cold.doomed[name] = true
+		c.packs.addDoomed(name)
 		return nil
 	})
 	return name, err
 }
 
-func (s *Store) doomedPath(name string) string {
-	return filepath.Join(s.cold.store.Dir(), name+doomedSuffix)
+func (c *coldTier) doomedPath(name string) string {
+	return filepath.Join(c.store.Dir(), name+doomedSuffix)
 }
 
 // deleteObject deletes a doomed object.
-func (s *Store) deleteObject(ctx context.Context, name string) error {
-	c := s.cold
+func (c *coldTier) deleteObject(ctx context.Context, name string) error {
 	loops.Of(ctx).Advance()
 	unlock, err := c.lockListing(ctx)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if err := s.opts.Volume.Sync(func() error { return disk.SyncDir(c.store.Dir()) }); err != nil {
+	if err := c.volume.Sync(func() error { return disk.SyncDir(c.store.Dir()) }); err != nil {
 		return err
 	}
-	s.step()
+	c.step()
 	if err := c.store.Remove(ctx, name); err != nil {
 		return err
 	}
-	s.step()
-	if err := os.Remove(s.doomedPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	c.step()
+	if err := os.Remove(c.doomedPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.doomed, name)
+	c.packs.removeDoomed(name)
 	return nil
 }
 
 // deleteLeftovers deletes what interrupted uploads have left: lists without a pack.
-func (s *Store) deleteLeftovers(ctx context.Context) error {
-	c := s.cold
+func (c *coldTier) deleteLeftovers(ctx context.Context) error {
 	unlock, err := c.lockListing(ctx)
 	if err != nil {
 		return err
@@ -165,7 +159,7 @@ func (s *Store) deleteLeftovers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	known := s.knownNames()
+	known := c.packs.knownNames()
 	for _, name := range slices.AppendSeq(lists.Partial, maps.Keys(lists.Objects)) {
 		if known[name] {
 			continue
@@ -183,19 +177,19 @@ func (s *Store) deleteLeftovers(ctx context.Context) error {
 
 // rewriteWasteful moves the live blocks out of the cold packs that are half waste. New packs take
 // them, and are uploaded in turn. It stops at a deadline, or when the disk is short of space.
-func (s *Store) rewriteWasteful(ctx context.Context, deadline time.Time) error {
-	wasteful := func(p *pack) bool { return p.isNeededCold() && p.wastes(coldWaste) }
+func (c *coldTier) rewriteWasteful(ctx context.Context, deadline time.Time) error {
+	wasteful := func(e tierEntry) bool { return e.isNeededCold() && e.wastes(coldWaste) }
 	stopped := false
-	return eachObject(ctx, s.cold.matching(wasteful), func(p *pack) error {
-		if stopped = stopped || !s.awaitRoomForPack(ctx); stopped {
+	return eachObject(ctx, c.packs.matching(wasteful), func(e tierEntry) error {
+		if stopped = stopped || !c.awaitRoomForPack(ctx); stopped {
 			return nil
 		}
-		intact, err := s.downloadCurrent(ctx, p)
+		intact, err := c.downloadCurrent(ctx, e.number)
 		if err == nil {
-			err = s.moveSafely(intact)
+			err = c.local.moveSafely(intact)
 		}
 		if err != nil {
-			return fmt.Errorf("free space of pack %d: %w", p.number, err)
+			return fmt.Errorf("free space of pack %d: %w", e.number, err)
 		}
 		stopped = time.Now().After(deadline)
 		return nil
@@ -203,14 +197,14 @@ func (s *Store) rewriteWasteful(ctx context.Context, deadline time.Time) error {
 }
 
 // awaitRoomForPack reports whether the disk takes a pack. It waits for uploads like a writer.
-func (s *Store) awaitRoomForPack(ctx context.Context) bool {
+func (c *coldTier) awaitRoomForPack(ctx context.Context) bool {
 	for {
-		deleted := s.cold.deletedFiles()
-		free, err := s.cold.opts.DiskFree()
-		if err != nil || free >= s.fullAt {
+		deleted := c.deletedFiles()
+		free, err := c.opts.DiskFree()
+		if err != nil || free >= c.opts.PackSize {
 			return err == nil
 		}
-		if !s.awaitDisk(ctx, deleted) {
+		if !c.awaitDisk(ctx, deleted) {
 			return false
 		}
 	}

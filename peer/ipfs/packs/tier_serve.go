@@ -29,46 +29,41 @@ type ColdHooks struct {
 }
 
 // probeEvery is a minute, and retryEvery five seconds.
-func (c *coldPacks) probeEvery() time.Duration { return max(c.opts.Round/60, 50*time.Millisecond) }
-func (c *coldPacks) retryEvery() time.Duration { return max(c.opts.Round/720, 50*time.Millisecond) }
+func (c *coldTier) probeEvery() time.Duration { return max(c.opts.Round/60, 50*time.Millisecond) }
+func (c *coldTier) retryEvery() time.Duration { return max(c.opts.Round/720, 50*time.Millisecond) }
 
 // pauseAfter returns the pause after some failures in a row.
-func (c *coldPacks) pauseAfter(failures int) time.Duration {
+func (c *coldTier) pauseAfter(failures int) time.Duration {
 	return syncs.Backoff(c.retryEvery()/5, c.probeEvery(), failures-1)
 }
 
-// ServeCold uploads packs and looks after the place, until ctx ends. Without a place it returns at
-// once.
-func (s *Store) ServeCold(ctx context.Context, hooks ColdHooks) {
-	c := s.cold
-	if c == nil {
-		return
-	}
-	c.setHealth(func(h *placeHealth) { h.serving, h.proven = true, c.totals.cold > 0 })
+// serve runs the loops until ctx ends.
+func (c *coldTier) serve(ctx context.Context, hooks ColdHooks) {
+	hasColdPacks := c.sum().cold > 0
+	c.setHealth(func(h *placeHealth) { h.serving, h.proven = true, hasColdPacks })
 	defer c.setHealth(func(h *placeHealth) { h.serving, h.renewed = false, false })
 	var running sync.WaitGroup
 	for range uploaders {
 		running.Go(func() {
 			ctx, loop := loops.Start(ctx, "upload packs", loops.Long)
-			s.drain(ctx, loop, uploading, c.uploadNow, s.uploadNext)
+			c.drain(ctx, loop, uploading, c.uploadNow, c.uploadNext)
 		})
 	}
 	running.Go(func() {
 		ctx, loop := loops.Start(ctx, "delete the files of uploaded packs", loops.Long)
-		s.drain(ctx, loop, cooling, c.coolNow, s.coolNext)
+		c.drain(ctx, loop, cooling, c.coolNow, c.coolNext)
 	})
-	running.Go(func() { s.serveProbes(ctx) })
-	running.Go(func() { s.serveRounds(ctx, hooks) })
+	running.Go(func() { c.serveProbes(ctx) })
+	running.Go(func() { c.serveRounds(ctx, hooks) })
 	running.Wait()
 }
 
 // drain calls next while it finds work. It rests while the place is in doubt or unchecked. A
 // failure shows in ColdStatus, and not in the loop: a bucket that all peers share must not stall
 // them.
-func (s *Store) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake <-chan struct{},
+func (c *coldTier) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake <-chan struct{},
 	next func(context.Context) (bool, error)) {
 	defer loop.Stop()
-	c := s.cold
 	for failures, more := 0, false; ; {
 		pause, events := c.probeEvery(), wake
 		if failures > 0 {
@@ -88,18 +83,17 @@ func (s *Store) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake
 		} else {
 			failures = 0
 		}
-		if more || err != nil || task != uploading || s.waitingBytes() == 0 {
-			s.noteFailure(ctx, task, err)
+		if more || err != nil || task != uploading || c.waitingBytes() == 0 {
+			c.noteFailure(ctx, task, err)
 		}
 	}
 }
 
-func (s *Store) serveProbes(ctx context.Context) {
-	c := s.cold
+func (c *coldTier) serveProbes(ctx context.Context) {
 	ctx, loop := loops.Start(ctx, "probe the cold place", loops.Long)
 	defer loop.Stop()
 	for loop.Begin(); ; {
-		_ = s.probe(ctx) // ColdStatus has the failure
+		_ = c.probe(ctx) // ColdStatus has the failure
 		c.store.DropUnread()
 		pause := c.probeEvery() - c.retryEvery()
 		if h := c.currentHealth(); !h.trusted() && h.archived == 0 {
@@ -113,14 +107,13 @@ func (s *Store) serveProbes(ctx context.Context) {
 
 // serveRounds renews the token at the start, and then in every round. The start is no round, or
 // frequent restarts would hasten deletions.
-func (s *Store) serveRounds(ctx context.Context, hooks ColdHooks) {
-	c := s.cold
+func (c *coldTier) serveRounds(ctx context.Context, hooks ColdHooks) {
 	ctx, loop := loops.Start(ctx, "tend the cold place", loops.Long)
 	defer loop.Stop()
 	due, failures := time.Now().Add(c.opts.Round), 0
 	for loop.Begin(); ; {
 		counts := !time.Now().Before(due)
-		if err := s.renew(ctx, hooks, counts); err != nil {
+		if err := c.renew(ctx, hooks, counts); err != nil {
 			if failures++; !loop.Sleep(ctx, c.pauseAfter(failures), c.recovered.Next()) {
 				return
 			}
@@ -129,7 +122,7 @@ func (s *Store) serveRounds(ctx context.Context, hooks ColdHooks) {
 		if failures = 0; counts {
 			due = time.Now().Add(c.opts.Round)
 		}
-		s.noteFailure(ctx, tending, s.tend(ctx, hooks, counts, due))
+		c.noteFailure(ctx, tending, c.tend(ctx, hooks, counts, due))
 		if !loop.Sleep(ctx, time.Until(due), nil) {
 			return
 		}
@@ -137,23 +130,23 @@ func (s *Store) serveRounds(ctx context.Context, hooks ColdHooks) {
 }
 
 // renew replaces the store's token. Uploads need its success.
-func (s *Store) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
+func (c *coldTier) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
 	err := hooks.MayUpload(ctx)
 	if err == nil {
 		var owner cold.Owner
 		owner.Cluster, owner.Peer = hooks.Owner(ctx)
-		err = s.cold.store.Renew(ctx, owner, counts)
+		err = c.store.Renew(ctx, owner, counts)
 	}
-	s.cold.setHealth(func(h *placeHealth) { h.noteRenewal(err) })
-	s.noteFailure(ctx, renewing, err)
-	s.cold.wake()
+	c.setHealth(func(h *placeHealth) { h.noteRenewal(err) })
+	c.noteFailure(ctx, renewing, err)
+	c.wake()
 	return err
 }
 
 // tend does the work of a round, after its token. At a start it only lists. It leaves long work to
 // the next round when that is due.
-func (s *Store) tend(ctx context.Context, hooks ColdHooks, counts bool, next time.Time) error {
-	if err := s.list(ctx); err != nil || !counts || !s.cold.currentHealth().trusted() {
+func (c *coldTier) tend(ctx context.Context, hooks ColdHooks, counts bool, next time.Time) error {
+	if err := c.list(ctx); err != nil || !counts || !c.currentHealth().trusted() {
 		return err
 	}
 	var period time.Duration
@@ -161,6 +154,6 @@ func (s *Store) tend(ctx context.Context, hooks ColdHooks, counts bool, next tim
 		period = hooks.VerifyEvery()
 	}
 	// No step needs an earlier one, so a failure holds up none.
-	return cmp.Or(s.deleteRetired(ctx), s.sample(ctx), s.rescueSome(ctx),
-		s.scrubDirectory(ctx, period), s.rewriteWasteful(ctx, next))
+	return cmp.Or(c.deleteRetired(ctx), c.sample(ctx), c.rescueSome(ctx),
+		c.scrubDirectory(ctx, period), c.rewriteWasteful(ctx, next))
 }

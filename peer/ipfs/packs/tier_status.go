@@ -7,28 +7,29 @@ import (
 	"time"
 )
 
-func (c *coldPacks) currentHealth() placeHealth {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
+func (c *coldTier) currentHealth() placeHealth {
+	c.healthMu.RLock()
+	defer c.healthMu.RUnlock()
 	return c.health
 }
 
-func (c *coldPacks) setHealth(change func(*placeHealth)) {
-	c.mu.Lock()
+// setHealth changes the health. A change of its state goes through changePlace.
+func (c *coldTier) setHealth(change func(*placeHealth)) {
+	c.healthMu.Lock()
 	change(&c.health)
-	c.mu.Unlock()
+	c.healthMu.Unlock()
 	c.changed.Wake()
 }
 
 // noteFailure records the result of a task, and logs the first of its failures.
-func (s *Store) noteFailure(ctx context.Context, task coldTask, err error) {
-	was := s.cold.currentHealth().failures[task]
+func (c *coldTier) noteFailure(ctx context.Context, task coldTask, err error) {
+	was := c.currentHealth().failures[task]
 	if ctx.Err() != nil || err == nil && was == nil {
 		return
 	}
-	s.cold.setHealth(func(h *placeHealth) { h.failures[task] = err })
+	c.setHealth(func(h *placeHealth) { h.failures[task] = err })
 	if was == nil {
-		s.opts.Logger.Warn("work on the cold packs has failed; retrying", "error", err)
+		c.logger.Warn("work on the cold packs has failed; retrying", "error", err)
 	}
 }
 
@@ -57,15 +58,10 @@ type ColdStatus struct {
 	Reads, CacheHits int64 // of cold blocks, since the start
 }
 
-// ColdStatus returns the status of the cold packs, or false without a place. It sends no request.
-func (s *Store) ColdStatus() (ColdStatus, bool) {
-	c := s.cold
-	if c == nil {
-		return ColdStatus{}, false
-	}
+func (c *coldTier) status() ColdStatus {
 	t, h, rounds := c.sum(), c.currentHealth(), c.store.Rounds()
 	status := ColdStatus{Store: c.store.ID(), Place: fmt.Sprint(c.opts.Place), Packs: int(t.packs),
-		Bytes: t.bytes, Live: t.live, Waiting: s.waitingBytes(), Retired: t.retired,
+		Bytes: t.bytes, Live: t.live, Waiting: c.waitingBytes(), Retired: t.retired,
 		AbsentPacks: int(t.absent), ArchivedPacks: h.archived, Listed: h.listed, Doubt: h.doubt,
 		Failure: cmp.Or(cmp.Or(h.failures[:]...), h.probeFailure), Expires: c.store.Expires(),
 		OtherDisk: rounds.OtherDisk, Round: rounds.Count, Revivals: c.revivals.Load(),
@@ -73,16 +69,5 @@ func (s *Store) ColdStatus() (ColdStatus, bool) {
 	if status.Expires {
 		status.Failure = cmp.Or(status.Failure, errExpires)
 	}
-	return status, true
-}
-
-func (s *Store) waitingBytes() (bytes int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.packs {
-		if s.awaitsUpload(p) {
-			bytes += p.end
-		}
-	}
-	return bytes
+	return status
 }

@@ -1,0 +1,244 @@
+package packs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// This file compares the place with the disk. If that is not possible, the place is in doubt: its
+// blocks are neither lost nor count as copies.
+
+// changePlace is setHealth for a change that may begin or end a doubt.
+func (c *coldTier) changePlace(change func(*placeHealth)) {
+	_, unlock := c.local.lock() // so that no file goes meanwhile
+	defer unlock()
+	var was, now placeHealth
+	c.setHealth(func(h *placeHealth) {
+		was = *h
+		change(h)
+		now = *h
+	})
+	switch {
+	case was.trusted() && !now.trusted():
+		c.logger.Warn("the cold place is in doubt", "error", now.doubt)
+		c.local.noteColdLoss(coldLoss{doubted: c.sum().cold > 0})
+	case !was.trusted() && now.trusted():
+		c.logger.Info("the cold place is no longer in doubt")
+		c.recovered.Wake()
+		c.wake()
+	}
+}
+
+// beginDoubt puts the place in doubt, or gives a doubt a new cause.
+func (c *coldTier) beginDoubt(cause error) {
+	c.changePlace(func(h *placeHealth) { h.noteDoubt(cause) })
+}
+
+// doubtAbout returns ErrCannotRead for a cold copy while the place is in doubt. c may be nil.
+func (c *coldTier) doubtAbout(at location) error {
+	if !c.isCold(at) {
+		return nil
+	}
+	if h := c.currentHealth(); !h.trusted() {
+		return doubtError{h.doubt}
+	}
+	return nil
+}
+
+// doubtError is an ErrCannotRead that costs nothing until it is printed.
+type doubtError struct{ why error }
+
+func (e doubtError) Error() string { return ErrCannotRead.Error() + ": " + e.why.Error() }
+func (e doubtError) Unwrap() error { return ErrCannotRead }
+
+// intact reports whether all cold blocks count as copies. c may be nil.
+func (c *coldTier) intact() bool {
+	if c == nil {
+		return true
+	}
+	// The listing that ends a doubt has marked its absent packs before, so the health is read first.
+	trusted := c.currentHealth().trusted()
+	totals := c.sum()
+	return totals.absent == 0 && (trusted || totals.cold == 0)
+}
+
+// probe finds out whether the place works, and lists it if that is due. Only one goroutine calls
+// it.
+func (c *coldTier) probe(ctx context.Context) error {
+	err := c.readAny(ctx)
+	h := c.currentHealth()
+	// Archived objects stay so for hours, and a listing may take a hundred requests.
+	resting := h.archived > 0 && time.Since(h.listed) < c.opts.Round/6
+	archived := errors.Is(err, folder.ErrArchived)
+	if isChanged(err) || err == nil && (!h.trusted() || h.listingDue) {
+		if err = nil; !resting {
+			err = c.list(ctx)
+		}
+	}
+	if archived && c.currentHealth().archived == 0 { // listings hide some classes of archives
+		c.noteArchived(1)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	c.changePlace(func(h *placeHealth) { h.noteProbe(err) })
+	return err
+}
+
+// readAny reads a few bytes of some object. A store without one lists its tokens.
+func (c *coldTier) readAny(ctx context.Context) error {
+	some := c.packs.anyLiveObject()
+	if some == nil {
+		if err := c.store.Ping(ctx); err != nil {
+			return errors.New(err.Error()) // a missing bucket needs no listing
+		}
+		return nil
+	}
+	_, _, err := c.store.ReadNow(ctx, some.rangeOf(location{length: uint32(len(header))}))
+	return err
+}
+
+// lockListing waits until no listing and no deletion runs.
+func (c *coldTier) lockListing(ctx context.Context) (unlock func(), err error) {
+	if err := syncs.Send(ctx, c.listing, struct{}{}); err != nil {
+		return nil, err
+	}
+	return func() { <-c.listing }, nil
+}
+
+// list is Store.ListCold.
+func (c *coldTier) list(ctx context.Context) error {
+	unlock, err := c.lockListing(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	c.setHealth(func(h *placeHealth) { h.listingDue = false })
+	began, known := time.Now(), c.packs.matching(func(tierEntry) bool { return true })
+	listing, err := c.store.Packs(ctx)
+	archived := 0
+	if err == nil {
+		archived, err = c.judge(known, listing.Objects)
+	}
+	if err != nil {
+		c.setHealth(func(h *placeHealth) { h.listingDue = true })
+		return err
+	}
+	c.noteArchived(archived)
+	c.noteFailure(ctx, takingIn, c.takeInUnknown(ctx, listing.Objects))
+	c.setHealth(func(h *placeHealth) { h.listed = began })
+	return ctx.Err()
+}
+
+// noteArchived records how many needed packs are archived. Any is a reason for doubt.
+func (c *coldTier) noteArchived(packs int) {
+	c.setHealth(func(h *placeHealth) { h.archived = packs })
+	if packs > 0 {
+		c.beginDoubt(fmt.Errorf("packs in %s are archived; restore them to a class that is read at "+
+			"once, and remove the rule that archives them", c.opts.Place))
+	}
+}
+
+// verdict is the difference between a listing and the disk.
+type verdict struct {
+	coldLoss
+	archived int              // needed cold packs that are archived
+	changed  []uint32         // packs that have become absent, or have returned
+	missing  map[*object]bool // missing objects that no block needs
+}
+
+// judge compares the packs that were uploaded before a listing with it. It returns how many needed
+// ones are archived.
+func (c *coldTier) judge(known []tierEntry, listed map[string]folder.File) (int, error) {
+	v := verdict{missing: make(map[*object]bool)}
+	s, unlock := c.local.lock()
+	for _, was := range known {
+		if e := c.packs.get(was.number); e.state.hasObject() {
+			c.judgePack(e, listed, &v)
+		}
+	}
+	err := s.saveRecords(pebble.Sync, v.changed...)
+	unlock()
+	if v.absent > 0 {
+		c.noteRevival() // only a collection tells which of their blocks nobody misses
+	}
+	c.local.noteColdLoss(v.coldLoss)
+	if err != nil || len(v.missing) == 0 {
+		return v.archived, err
+	}
+	// A local file is uploaded again, and an empty pack is not missed.
+	return v.archived, c.forgetObjects(func(e tierEntry) bool {
+		return v.missing[e.object] && (e.state == packUploaded || e.isEmptyCold())
+	})
+}
+
+// judgePack makes a pack absent or cold again, and adds it to v. The local store is locked.
+func (c *coldTier) judgePack(e tierEntry, listed map[string]folder.File, v *verdict) {
+	file, found := listed[e.object.name]
+	found = found && file.Size == e.object.size
+	needed := e.state.isCold() && e.live > 0
+	if !found && !needed {
+		v.missing[e.object] = true
+	}
+	if found && needed && file.Archived {
+		v.archived++
+	}
+	switch {
+	case e.state == packCold && !found:
+		c.packs.become(e.number, packAbsent)
+		v.changed = append(v.changed, e.number)
+		if needed {
+			v.absent++
+		}
+	case e.state == packAbsent && found:
+		c.packs.become(e.number, packCold)
+		v.changed = append(v.changed, e.number)
+		if needed {
+			v.back++
+		}
+	}
+}
+
+// forgetObjects forgets the objects of the matching packs, which have a local file or are empty. If
+// the place has them after all, a listing takes them in.
+func (c *coldTier) forgetObjects(matches func(tierEntry) bool) error {
+	defer c.wake()
+	remove := func(_ *object, list string) error { return os.Remove(list) }
+	for _, e := range c.packs.matching(matches) {
+		if err := c.forgetObject(e.number, matches, remove); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forgetObject forgets the object of a pack that still matches, and has its list removed. A pack
+// with a file is local again, and any other is gone.
+func (c *coldTier) forgetObject(number uint32, matches func(tierEntry) bool,
+	remove func(o *object, list string) error) error {
+	s, unlock := c.local.lock()
+	defer unlock()
+	e := c.packs.get(number)
+	if !e.state.hasObject() || !matches(e) {
+		return nil
+	}
+	err := remove(e.object, c.listPath(number, e.object))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if e.state == packUploaded {
+		c.packs.become(number, packLocal)
+	} else {
+		c.packs.become(number, packGone)
+	}
+	return s.deleteRecords(number)
+}

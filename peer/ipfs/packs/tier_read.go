@@ -1,0 +1,139 @@
+package packs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/cold"
+)
+
+// readBlock is readObject for a reader of a cold block, and counts it.
+func (c *coldTier) readBlock(ctx context.Context, o *object, f packEntry) ([]byte, error) {
+	c.reads.Add(1)
+	return c.readObject(ctx, o, f)
+}
+
+// noteCacheHit counts a read of a cold block that its copy in the cache has served.
+func (c *coldTier) noteCacheHit() {
+	c.reads.Add(1)
+	c.cacheHits.Add(1)
+}
+
+// readIntact reads a block from the object of its pack, and reports whether that has it intact. It
+// marks nothing.
+func (c *coldTier) readIntact(ctx context.Context, at location) (data []byte, ok bool, err error) {
+	e := c.entryAt(at)
+	if !e.state.hasObject() || e.state == packAbsent {
+		return nil, false, nil
+	}
+	data, _, err = c.store.ReadNow(ctx, e.object.rangeOf(at))
+	if err != nil || checksum(data) != at.sum {
+		return nil, false, err
+	}
+	return data, true, nil
+}
+
+// takesHints reports whether reads ahead may succeed. c may be nil.
+func (c *coldTier) takesHints() bool { return c != nil && c.currentHealth().state != placeDown }
+
+// hint begins to fetch a range for a read that will follow soon.
+func (c *coldTier) hint(r cold.Range) { c.store.Hint(r) }
+
+func (o *object) rangeOf(at location) cold.Range {
+	return cold.Range{Name: o.name, Offset: at.offset, Length: at.length}
+}
+
+// readObject reads a block from the place. If two requests return wrong bytes, it marks the block
+// as damaged, and returns ErrNotFound.
+func (c *coldTier) readObject(ctx context.Context, o *object, f packEntry) ([]byte, error) {
+	if h := c.currentHealth(); h.state == placeDown { // the reader can ask another member at once
+		return nil, cannotRead(ctx, h.probeFailure)
+	}
+	data, err := c.store.Read(ctx, o.rangeOf(f.at))
+	if err == nil && checksum(data) != f.at.sum {
+		data, _, err = c.store.ReadNow(ctx, o.rangeOf(f.at))
+	}
+	if err != nil {
+		if c.listIfChanged(err); ctx.Err() == nil {
+			syncs.Notify(c.probeNow) // until an outage is known, each read waits for its deadline
+		}
+		return nil, cannotRead(ctx, err)
+	}
+	if checksum(data) != f.at.sum {
+		_, err := c.local.markCopyDamaged(f.hash, f.at, c.store.Describe(o.name), errDamaged)
+		if err != nil {
+			return nil, err
+		}
+		return nil, ErrNotFound
+	}
+	if len(data) > 0 {
+		o.noteSeen()
+	}
+	return data, nil
+}
+
+// cannotRead returns the error for a failed request. It keeps only the text of the cause, which a
+// caller might take for a missing file or a full disk of its own.
+func cannotRead(ctx context.Context, cause error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w: %s", ErrCannotRead, cause.Error())
+}
+
+// isChanged reports whether an error shows that an object is gone or archived. Only a listing can
+// tell that from a missing bucket or volume.
+func isChanged(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, folder.ErrArchived)
+}
+
+func (c *coldTier) listIfChanged(err error) {
+	if isChanged(err) {
+		c.setHealth(func(h *placeHealth) { h.listingDue = true })
+		syncs.Notify(c.probeNow)
+	}
+}
+
+// seenFor is how long a write relies on an object without asking for it again.
+const seenFor = time.Minute
+
+func (o *object) noteSeen() {
+	now := time.Now()
+	o.seen.Store(&now)
+}
+
+func (o *object) wasSeen() bool {
+	seen := o.seen.Load()
+	return seen != nil && time.Since(*seen) < seenFor
+}
+
+// askTimeout bounds how long a write waits to learn whether it must store a block again.
+const askTimeout = 2 * time.Second
+
+// confirm reports whether a write may rely on an object. It asks the place at most once a minute.
+func (c *coldTier) confirm(o *object) bool {
+	o.asking.Lock()
+	defer o.asking.Unlock()
+	h := c.currentHealth()
+	if !h.trusted() || o.wasSeen() || time.Since(h.unanswered) < c.retryEvery() {
+		return h.trusted() && o.wasSeen()
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
+	defer cancel()
+	file, err := c.store.Stat(ctx, o.name)
+	if err == nil && (file.Size != o.size || file.Archived) {
+		err = fs.ErrNotExist
+	}
+	if err != nil {
+		c.setHealth(func(h *placeHealth) { h.unanswered = time.Now() })
+		c.listIfChanged(err)
+		return false
+	}
+	o.noteSeen()
+	return true
+}

@@ -1,0 +1,148 @@
+package packs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/underlay/underlay/internal/loops"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// verify is Store.VerifyCold after its listing.
+func (c *coldTier) verify(ctx context.Context, report func(Progress)) error {
+	_, rescueErr := c.local.rescueDamaged(ctx, nil, math.MaxInt)
+	if c.opts.Place.IsDirectory() {
+		return rescueErr
+	}
+	all := c.packs.matching(tierEntry.isNeededCold)
+	var at Progress
+	for _, e := range all {
+		at.Total += e.end
+	}
+	return cmp.Or(c.verifyObjects(ctx, all, at, report), rescueErr)
+}
+
+// verifiedWithDisk returns the cold packs that Store.Verify reads. A bucket is read only on
+// request. c may be nil.
+func (c *coldTier) verifiedWithDisk() []tierEntry {
+	if c == nil || !c.opts.Place.IsDirectory() {
+		return nil
+	}
+	return c.packs.matching(tierEntry.isNeededCold)
+}
+
+// rescueSome gives the next few damaged blocks their turn. Only the loop of rounds calls it.
+func (c *coldTier) rescueSome(ctx context.Context) (err error) {
+	c.lastRescue, err = c.local.rescueDamaged(ctx, c.lastRescue, rescuesPerRound)
+	return err
+}
+
+// verifyObjects verifies cold packs, and continues a progress. c may be nil without packs.
+func (c *coldTier) verifyObjects(ctx context.Context, all []tierEntry, at Progress,
+	report func(Progress)) error {
+	return eachObject(ctx, all, func(e tierEntry) error {
+		_, err := c.downloadCurrent(ctx, e.number)
+		at.Checked += e.end
+		report(at)
+		return err
+	})
+}
+
+// eachObject calls f for some cold packs or blocks, and returns the first error. A few unreadable
+// objects do not hold up the others.
+func eachObject[T any](ctx context.Context, all []T, f func(T) error) (first error) {
+	const maxInARow = 8
+	inARow := 0
+	for _, p := range all {
+		loops.Of(ctx).Advance()
+		err := f(p)
+		if inARow++; err == nil {
+			inARow = 0
+		}
+		first = cmp.Or(first, err)
+		if err != nil && !errors.Is(err, ErrCannotRead) || inARow == maxInARow {
+			break
+		}
+	}
+	return first
+}
+
+// undamagedBlocks returns the current, undamaged copies in an uploaded pack, and its object.
+func (c *coldTier) undamagedBlocks(ctx context.Context,
+	number uint32) (*object, []packEntry, error) {
+	o := c.packs.get(number).object
+	blocks, err := c.listedBlocks(ctx, number)
+	if err == nil {
+		blocks, err = c.local.currentCopies(blocks)
+	}
+	return o, slices.DeleteFunc(blocks, func(f packEntry) bool { return f.at.damaged }), err
+}
+
+// downloadCurrent returns the intact blocks that the index has in a cold pack, with one request. It
+// marks the others as damaged.
+func (c *coldTier) downloadCurrent(ctx context.Context,
+	number uint32) (intact []blockCopy, err error) {
+	o, blocks, err := c.undamagedBlocks(ctx, number)
+	if err != nil || len(blocks) == 0 {
+		return nil, err
+	}
+	content, err := c.store.Download(ctx, o.name, o.size)
+	if err != nil {
+		c.listIfChanged(err)
+		return nil, cannotRead(ctx, err)
+	}
+	for _, f := range blocks {
+		data, ok := blockIn(content, f.at)
+		if !ok {
+			data, err = c.readObject(ctx, o, f)
+		}
+		if ok || err == nil {
+			intact = append(intact, blockCopy{f, data})
+		} else if !errors.Is(err, ErrNotFound) {
+			return nil, err
+		}
+	}
+	return intact, nil
+}
+
+// sample reads one block of a random cold pack.
+func (c *coldTier) sample(ctx context.Context) error {
+	all := c.packs.matching(tierEntry.isNeededCold)
+	if len(all) == 0 {
+		return nil
+	}
+	o, blocks, err := c.undamagedBlocks(ctx, all[rand.N(len(all))].number)
+	if err != nil || len(blocks) == 0 {
+		return err
+	}
+	if _, err := c.readObject(ctx, o, blocks[rand.N(len(blocks))]); !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	return nil
+}
+
+// scrubDirectory verifies the share of a round of the cold packs, so that all take a period. It
+// spreads the reads over a quarter of the round.
+func (c *coldTier) scrubDirectory(ctx context.Context, period time.Duration) error {
+	all, round := c.packs.matching(tierEntry.isNeededCold), c.opts.Round
+	if period == 0 || len(all) == 0 || !c.opts.Place.IsDirectory() {
+		return nil
+	}
+	var last uint32
+	if err := c.local.readRecord(keySampled, &last); err != nil {
+		return err
+	}
+	next := max(0, slices.IndexFunc(all, func(e tierEntry) bool { return e.number > last }))
+	share := float64(len(all)) * float64(round) / float64(period)
+	count := min(len(all), int(share+rand.Float64()))
+	return eachObject(ctx, slices.Concat(all[next:], all[:next])[:count], func(e tierEntry) error {
+		defer syncs.Sleep(ctx, round/4/time.Duration(count))
+		_, err := c.downloadCurrent(ctx, e.number)
+		return cmp.Or(c.local.writeRecord(keySampled, e.number), err)
+	})
+}
