@@ -12,8 +12,8 @@
 // needs no lock and never takes blocks that a pin or an upload has used.
 //
 // With a place, full packs of kept blocks are uploaded, and become cold when their local file goes.
-// A failure of the place is neither damage nor absence, see ErrCannotRead. cold.go leads through
-// that part.
+// A failure of the place is neither damage nor absence, see ErrCannotRead. That part is a type of
+// its own: see tier.go, and cold.go for the store's side of it.
 //
 // Not promised: a rebuilt index forgets deletions whose space was not reclaimed. Such blocks come
 // back and stay until the next collection.

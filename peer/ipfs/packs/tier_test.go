@@ -1,0 +1,39 @@
+package packs
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+func TestADoubtEndsOnlyWithAListingAndAProbe(t *testing.T) {
+	failure := errors.New("no answer")
+	fail := func(h *placeHealth) { h.noteProbe(failure) }
+	pass := func(h *placeHealth) { h.noteProbe(nil) }
+	doubt := func(h *placeHealth) { h.noteDoubt(failure) }
+	list := func(h *placeHealth) { h.listed = time.Now() }
+	var h placeHealth
+	for i, step := range []struct {
+		event func(*placeHealth)
+		want  placeState
+	}{
+		{fail, placeTrusted}, {pass, placeTrusted}, {fail, placeTrusted}, {fail, placeDown},
+		{doubt, placeDown}, {pass, placeInDoubt}, {pass, placeInDoubt}, {list, placeInDoubt},
+		{fail, placeInDoubt}, {pass, placeTrusted}, {doubt, placeInDoubt},
+	} {
+		step.event(&h)
+		if h.state != step.want || h.trusted() != (h.doubt == nil) {
+			t.Fatalf("step %d: got %+v, want the state %d", i, h, step.want)
+		}
+	}
+}
+
+func TestAPackWithAFileAndAnObjectCannotVanishInOneStep(t *testing.T) {
+	e := tierEntry{number: 1, state: packUploaded}
+	defer func() {
+		if recover() == nil {
+			t.Errorf("the pack is %s", e.state)
+		}
+	}()
+	e.become(packGone)
+}
