@@ -13,7 +13,9 @@ import (
 
 // ErrNeedsPlace refuses to open a store with cold packs without their place.
 var ErrNeedsPlace = errors.New("this peer has cold packs, so it needs storage.cold; to give the " +
-	"setting up, remove the peer, and let it join again with an empty disk")
+	"setting up, remove the peer, and let it join again with an empty disk; in a cluster of one, " +
+	"copy the store to a directory and set storage.cold to that, or restore a backup on an empty " +
+	"disk; see docs/operate/cold.md")
 
 // openCold opens the tier, and finds the uploaded packs. sizes has the lengths of the local files.
 func (s *Store) openCold(sizes map[uint32]int64) (err error) {

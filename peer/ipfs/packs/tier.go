@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
@@ -128,7 +127,7 @@ func openTier(o Options, local localStore, step func()) (*coldTier, error) {
 		step: step, delay: RetiredRounds, quiet: RetiredRounds, packs: newPackTable(),
 		listing: make(chan struct{}, 1), uploadNow: make(chan struct{}, 1),
 		coolNow: make(chan struct{}, 1), probeNow: make(chan struct{}, 1)}
-	c.opts.Round = cmp.Or(c.opts.Round, time.Hour)
+	c.opts.Round = cmp.Or(c.opts.Round, cold.DefaultRound)
 	c.opts.PackSize = cmp.Or(c.opts.PackSize, MaxPackSize)
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c, nil
