@@ -94,17 +94,24 @@ func (c *coldTier) probe(ctx context.Context) error {
 	return err
 }
 
-// readAny reads a few bytes of some object. A store without one lists its tokens.
+// readAny reads and compares the header of some object. A store without one lists its tokens.
 func (c *coldTier) readAny(ctx context.Context) error {
-	some := c.packs.anyLiveObject()
-	if some == nil {
+	const maxTries = 3 // one damaged object is no outage
+	some := c.packs.someLiveObjects(maxTries)
+	if len(some) == 0 {
 		if err := c.store.Ping(ctx); err != nil {
 			return errors.New(err.Error()) // a missing bucket needs no listing
 		}
 		return nil
 	}
-	_, _, err := c.store.ReadNow(ctx, some.rangeOf(location{length: uint32(len(header))}))
-	return err
+	for _, o := range some {
+		data, _, err := c.store.ReadNow(ctx, o.rangeOf(location{length: uint32(len(header))}))
+		if err != nil || string(data) == header {
+			return err
+		}
+	}
+	return fmt.Errorf("the place returns wrong bytes, as for %s; check it, and any proxy before it",
+		c.store.Describe(some[0].name))
 }
 
 // lockListing waits until no listing and no deletion runs.

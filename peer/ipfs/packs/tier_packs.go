@@ -231,16 +231,19 @@ func (t *packTable) matching(matches func(tierEntry) bool) (all []tierEntry) {
 	return all
 }
 
-// anyLiveObject returns an object that has live blocks and is not absent, or nil.
-func (t *packTable) anyLiveObject() *object {
+// someLiveObjects returns up to limit objects that have live blocks and are not absent.
+func (t *packTable) someLiveObjects(limit int) (some []*object) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, e := range t.entries {
 		if e.state.hasObject() && e.state != packAbsent && e.live > 0 {
-			return e.object
+			some = append(some, e.object)
+		}
+		if len(some) == limit {
+			break
 		}
 	}
-	return nil
+	return some
 }
 
 // knownNames returns the names of the objects that the disk has recorded, uploads or deletes.
