@@ -4,12 +4,14 @@ import (
 	"context"
 
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/members/topology"
 )
 
 // capacity returns the part of this peer's hello that decides how many pins it gets.
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), HasStuckPins: p.reconciler.HasStuckPins(),
-		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
+		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge,
+		Place: topology.PlaceOf(p.localPins.PlaceFails())}
 	// A block that this peer gives up is first pinned until its new holders confirm (SurplusAge), then
 	// unpinned but not yet counted as garbage (UnmeasuredAge), and finally counted (Garbage). Call the
 	// three methods in that order, so that a block that advances meanwhile is not missed.

@@ -41,6 +41,12 @@ func (s *Sampler[T]) Get() T {
 	return last
 }
 
+// Last returns the latest measurement, and starts none.
+func (s *Sampler[T]) Last() T {
+	last, _ := s.latest()
+	return last
+}
+
 func (s *Sampler[T]) latest() (last T, overdue bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

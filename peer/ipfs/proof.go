@@ -121,6 +121,14 @@ func (p *LocalPins) Losses() packs.Losses { return p.store.Losses() }
 // Doubt returns the reason why the node's cold blocks do not count, or nil.
 func (p *LocalPins) Doubt() error { return p.store.doubt() }
 
+// PlaceFails is packs.Store.PlaceFails for the node's store.
+func (p *LocalPins) PlaceFails() (fails, lasting bool) {
+	if store, packed := p.store.(packStore); packed {
+		return store.PlaceFails()
+	}
+	return false, false
+}
+
 // AllChecked reports whether no copy is unchecked.
 func (p *LocalPins) AllChecked() bool {
 	checked, _ := p.proofs.summary()

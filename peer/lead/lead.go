@@ -148,6 +148,8 @@ func (s *Selector) moveIfAllowed(ctx context.Context, t topology.Table, to topol
 	why := "it is closer to a majority"
 	if gainsReach {
 		why = "it reaches more members"
+	} else if to.RelievesPlaceOf(own) {
+		why = "the cold place of this peer fails"
 	} else if t.IsSlow(own) {
 		why = "its log syncs many times faster"
 	}

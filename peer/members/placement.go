@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/members/topology"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
@@ -34,6 +35,8 @@ type Capacity struct {
 	Tags map[string]string `json:"Tags"`
 	// Edge is set if the member neither votes nor holds pins.
 	Edge bool `json:"Edge"`
+	// Place is the state of the member's cold place.
+	Place topology.Place `json:"Place,omitempty"`
 }
 
 // Fetching reports whether a new member is still fetching its pins.

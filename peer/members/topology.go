@@ -73,12 +73,12 @@ func (m *Membership) Topology(ctx context.Context) topology.Table {
 		if id == m.o.Host.ID() {
 			hello = Hello{Process: m.process.Process, Members: members, Links: m.ownLinks(members),
 				UnfitReason: m.unfitReason(), SyncTime: m.o.Consensus.Leadership.SyncTime(),
-				Node: m.o.Node.Identity}
+				Node: m.o.Node.Identity, Capacity: m.stored.Last().capacity}
 		}
 		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
 		if m.Contacts.Responds(id) {
 			table[i].Links, table[i].UnfitReason = hello.linksByID(), hello.UnfitReason
-			table[i].Node = hello.Node
+			table[i].Node, table[i].Place = hello.Node, hello.Capacity.Place
 			table[i].Sick, table[i].SyncTime = m.Contacts.SickVolumes(id), hello.SyncTime
 		}
 	}

@@ -199,7 +199,7 @@ func peersLeadCommand(g *cli.Globals) *cobra.Command {
 		Short: "Make a voter the leader",
 		Long: "Make a voter the leader. It stays the leader until the next election, as after its " +
 			"restart. Without this command, the lead moves by itself to a voter that reaches more " +
-			"members, or is much closer to a majority.",
+			"members, or is much closer to a majority. It also leaves a peer whose cold place fails.",
 		ValidArgsFunction: cli.FirstArgOnly(g.Completion(completePeers)),
 	}
 	cmd.Flags().BoolVar(&auto, "auto", false, "let the lead move by itself again")

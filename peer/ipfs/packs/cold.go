@@ -62,6 +62,16 @@ func (s *Store) UsesPlace() bool { return s.cold != nil && s.cold.usesPlace() }
 // bound the kept blocks.
 func (s *Store) Draining() bool { return s.cold != nil && s.cold.draining() }
 
+// PlaceFails reports whether the place cannot be read, or takes no packs. If the failure is
+// lasting, all peers that share its cause have probed their places since it began.
+func (s *Store) PlaceFails() (fails, lasting bool) {
+	if s.cold == nil {
+		return false, false
+	}
+	h := s.cold.currentHealth()
+	return h.fails(), h.fails() && time.Since(h.failingSince) >= s.cold.probeEvery()
+}
+
 // ColdStatus returns the status of the cold packs, or false without a place. It sends no request.
 func (s *Store) ColdStatus() (ColdStatus, bool) {
 	if s.cold == nil {

@@ -57,6 +57,10 @@ func TestAFailingPlaceIsInDoubtAndLosesNothing(t *testing.T) {
 				losses := d.Losses()
 				mend := c.strike(d)
 				checkDoubt(t, d, all[0], losses)
+				time.Sleep(d.cold.probeEvery())
+				if fails, lasting := d.PlaceFails(); !fails || !lasting {
+					t.Errorf("a probe later the place fails: %t, lastingly: %t", fails, lasting)
+				}
 				mend()
 				d.probes(1)
 				want(t, d.Store, all, len(all), "afterwards")
@@ -66,6 +70,28 @@ func TestAFailingPlaceIsInDoubtAndLosesNothing(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Peers that share the place may not have noticed a failure before their next probe.
+func TestANewFailureIsNotLasting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := withDirectory(t)
+		d.putCold(1, 1)
+		place := d.place.Place
+		for range 2 {
+			testkit.Must(t, os.Rename(place, place+".away"))
+			d.probes(1)
+			if fails, lasting := d.PlaceFails(); !fails || lasting {
+				t.Errorf("at first the place fails: %t, lastingly: %t", fails, lasting)
+			}
+			time.Sleep(d.cold.probeEvery())
+			testkit.Must(t, os.Rename(place+".away", place))
+			d.probes(1)
+			if fails, _ := d.PlaceFails(); fails {
+				t.Errorf("afterwards: %+v", d.status())
+			}
+		}
+	})
 }
 
 func checkDoubt(t *testing.T, d *coldDisk, cold Block, before Losses) {

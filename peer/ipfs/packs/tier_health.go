@@ -72,6 +72,8 @@ type placeHealth struct {
 	failures [coldTasks]error
 	// unanswered is the time at which a write last asked for an object in vain.
 	unanswered time.Time
+	// failingSince is the time since which fails is true, or zero. setHealth keeps it.
+	failingSince time.Time
 }
 
 // become changes the state. cause is a new reason for doubt, or nil to keep the previous one.
@@ -116,6 +118,12 @@ func (h *placeHealth) noteRenewal(err error) {
 
 // trusted reports whether the place is neither in doubt nor down.
 func (h placeHealth) trusted() bool { return h.state == placeTrusted }
+
+// fails reports whether the place cannot be read, or takes no packs.
+func (h placeHealth) fails() bool {
+	return !h.trusted() || h.probeFailure != nil || h.failures[renewing] != nil ||
+		h.failures[uploading] != nil
+}
 
 // allows reports whether the next upload, or the next deletion of a local file, may begin.
 func (h placeHealth) allows(task coldTask) bool {

@@ -17,6 +17,11 @@ func (c *coldTier) currentHealth() placeHealth {
 func (c *coldTier) setHealth(change func(*placeHealth)) {
 	c.healthMu.Lock()
 	change(&c.health)
+	if !c.health.fails() {
+		c.health.failingSince = time.Time{}
+	} else if c.health.failingSince.IsZero() {
+		c.health.failingSince = time.Now()
+	}
 	c.healthMu.Unlock()
 	c.changed.Wake()
 }

@@ -41,10 +41,10 @@ func (t Table) BetterLeaders(than peer.ID) Table {
 		return nil
 	}
 	better := t.filter(func(m Member) bool {
-		return t.CheckLeader(m) == nil && (t.Reach(m) > t.Reach(leader) || t.isFaster(m, leader))
+		return t.CheckLeader(m) == nil && (t.Reach(m) > t.Reach(leader) || t.servesBetter(m, leader))
 	})
 	slices.SortStableFunc(better, func(a, b Member) int {
-		return cmp.Or(cmp.Compare(t.Reach(b), t.Reach(a)),
+		return cmp.Or(cmp.Compare(t.Reach(b), t.Reach(a)), cmp.Compare(b.Place, a.Place),
 			cmp.Compare(t.toMajority(a, median), t.toMajority(b, median)))
 	})
 	return better
@@ -74,13 +74,27 @@ func (m Member) syncsSlowerThan(other Member) bool {
 		m.SyncTime >= max(slowFactor*other.SyncTime, other.SyncTime+minSlowness)
 }
 
-// isFaster reports whether m would commit much sooner than the leader, and cut off no further
-// member. A slow log decides that, and otherwise the round trips to a majority. Busy machines reply
-// late at random, so the median of m must beat the leader's fastest time.
-func (t Table) isFaster(m, leader Member) bool {
+// servesBetter reports whether m would serve writes better than the leader, and cut off no further
+// member. The cold place outweighs speed, because the leader reads and stores blocks for all peers.
+func (t Table) servesBetter(m, leader Member) bool {
 	if t.count(func(other Member) bool { return leader.Reaches(other) && !m.Reaches(other) }) > 0 {
 		return false
 	}
+	if m.Place < PlaceUnknown && leader.Place >= PlaceUnknown {
+		return false
+	}
+	return m.RelievesPlaceOf(leader) || t.isFaster(m, leader)
+}
+
+// RelievesPlaceOf reports whether the leader's cold place fails, and that of m is known to work.
+func (m Member) RelievesPlaceOf(leader Member) bool {
+	return leader.Place == PlaceFails && m.Place == PlaceWorks
+}
+
+// isFaster reports whether m would commit much sooner than the leader. A slow log decides that, and
+// otherwise the round trips to a majority. Busy machines reply late at random, so the median of m
+// must beat the leader's fastest time.
+func (t Table) isFaster(m, leader Member) bool {
 	if t.IsSlow(leader) || t.IsSlow(m) {
 		return !t.IsSlow(m) && leader.syncsSlowerThan(m)
 	}

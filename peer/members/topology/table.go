@@ -44,6 +44,33 @@ type Member struct {
 	Sick []api.SickVolume
 	// SyncTime is how long the syncs of the member's log take, or 0 if that is unknown.
 	SyncTime time.Duration
+	// Place is the state of the member's cold place.
+	Place Place
+}
+
+// Place is the state of a cold place. A higher one is better for a leader. Hellos carry the number.
+type Place int
+
+const (
+	// PlaceFails has lasted so long that the members would report it too if they shared the cause.
+	PlaceFails Place = iota - 2
+	// PlaceFalters is a failure that has only just begun.
+	PlaceFalters
+	// PlaceUnknown is the state of a member that reports none.
+	PlaceUnknown
+	// PlaceWorks is also the state of a member without a place.
+	PlaceWorks
+)
+
+// PlaceOf returns the state of a place from the report of its store.
+func PlaceOf(fails, lasting bool) Place {
+	switch {
+	case lasting:
+		return PlaceFails
+	case fails:
+		return PlaceFalters
+	}
+	return PlaceWorks
 }
 
 // Table has a row for every member.
