@@ -31,7 +31,7 @@ type Files interface {
 	// Read returns this peer's copy of the tree, valid until release is called or ctx ends. Set all
 	// if the command reads all entries of a directory. release may be called twice.
 	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
-	// Fetch stores the blocks that lead to a path. It fails if it waits too long for them.
+	// Fetch is Prepare for a path in the files. It fails if it waits too long for a block on the way.
 	Fetch(ctx context.Context, path string) error
 	// Root returns the root of this peer's copy of the tree.
 	Root() (cid.Cid, error)
@@ -48,8 +48,9 @@ type Files interface {
 	SetRoot(ctx context.Context, root cid.Cid) (old cid.Cid, err error)
 	// Hold protects content from garbage collection until an operation has linked to it.
 	Hold(ctx context.Context, root cid.Cid) (release func())
-	// Prepare replicates large content before an operation links to it.
-	Prepare(ctx context.Context, root cid.Cid)
+	// Prepare replicates large content before an operation links to it. It fails if no peer can read
+	// a cold block of the content.
+	Prepare(ctx context.Context, root cid.Cid) error
 	// Join returns a root for an upload, which adds each node in one step and then calls commit.
 	Join(ctx context.Context) (root *mfs.Root, commit func(context.Context) error, err error)
 }

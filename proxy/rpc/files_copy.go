@@ -85,7 +85,9 @@ func (a *filesAPI) fetchSource(ctx context.Context, p path.Path, offline bool) (
 	if err != nil {
 		return nil, err
 	}
-	a.files.Prepare(ctx, node.Cid())
+	if err := a.files.Prepare(ctx, node.Cid()); err != nil {
+		return nil, NoteFailure(ctx, err)
+	}
 	return node, nil
 }
 

@@ -95,7 +95,7 @@ func (f *fakeFiles) EachProtected(ctx context.Context, spare func(cid.Cid) error
 
 func (f *fakeFiles) Hold(context.Context, cid.Cid) func() { return func() {} }
 
-func (f *fakeFiles) Prepare(context.Context, cid.Cid) {}
+func (f *fakeFiles) Prepare(context.Context, cid.Cid) error { return nil }
 
 func (f *fakeFiles) Join(context.Context) (*mfs.Root, func(context.Context) error, error) {
 	return f.root, f.commit, nil

@@ -80,6 +80,16 @@ func (r *Reads) IsColdLeaf(c cid.Cid) bool {
 	return r.IsCold(c) && (c.Type() == cid.Raw || r.index.IsLeaf(c))
 }
 
+// IsUnconfirmed reports whether a block is cold, and a write may not rely on its object. It asks
+// the place at most once a minute for each object.
+func (r *Reads) IsUnconfirmed(c cid.Cid) bool {
+	if !r.IsCold(c) {
+		return false
+	}
+	_, err := r.index.Stored(c.Hash())
+	return err != nil
+}
+
 func (r *Reads) size(c cid.Cid) (size int, cold bool) {
 	if !r.Enabled() {
 		return 0, false

@@ -75,6 +75,9 @@ func (s *fileSystem) accept(ctx context.Context, base uint64, list io.Reader) er
 	if err := s.fetch(ctx, absent); err != nil {
 		return err
 	}
+	if err := s.confirmCold(ctx, absent); err != nil {
+		return err
+	}
 	if err := s.opts.Sync(ctx); err != nil {
 		return fmt.Errorf("sync blocks: %w", err)
 	}

@@ -36,9 +36,10 @@ type writer struct {
 	uploads    int                // uploads that add to root
 	hasUploads bool               // root may have nodes of uploads, which hold no pin lock
 	cancel     context.CancelFunc // cancels the context of root
-	dagErr     error              // root's last failure to store or find a node
+	dagErr     error              // root's first failure to store or find a node
 
-	stored atomic.Pointer[dags.RecentCIDs] // see dedupDAG
+	stored      atomic.Pointer[dags.RecentCIDs] // see dedupDAG
+	inOperation atomic.Bool                     // see interruptibleDAG
 }
 
 // checkBase fails the writer for good if another tree has replaced its base. A fence leaves the
@@ -68,7 +69,8 @@ func (s *fileSystem) closeRoot(w *writer) {
 }
 
 // Begin starts an operation. The caller may change root until it calls end, and no other operation
-// runs meanwhile. It may take any time, but fails if it waits too long for one block.
+// runs meanwhile. It may take any time, but fails if it waits too long for one block. Once ctx
+// has ended, root stores no more nodes.
 //
 // After end the caller must call commit. It returns when all changes of the operation are
 // acknowledged. On consensus.ErrConflict another peer has changed the tree, and the caller must
@@ -90,12 +92,14 @@ func (f *Files) Begin(ctx context.Context) (
 	// The lock keeps collections from removing new blocks until the writer knows the new tree.
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	w.stored.Store(new(dags.RecentCIDs))
+	w.inOperation.Store(true)
 	stop := context.AfterFunc(ctx, w.cancel)
 	before := w.next // only the holder of opLock changes it
 	return w.root, func() func(context.Context) error {
 		defer s.unlockOp()
 		defer lock.Unlock(ctx)
 		defer w.stored.Store(nil)
+		w.inOperation.Store(false)
 		if !stop() { // the operation was interrupted
 			return s.discard(w, ctx.Err())
 		}
@@ -127,10 +131,11 @@ func (s *fileSystem) openWriter(ctx context.Context) (*writer, error) {
 	}
 	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	dag := s.operationDAG(func(err error) {
+	below := interruptibleDAG{s.opts.Node.DAG, rootCtx, &w.inOperation}
+	dag := s.operationDAG(below, func(err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		w.dagErr = err
+		w.dagErr = cmp.Or(w.dagErr, err)
 		if errors.Is(err, errBlockTimeout) {
 			cancel() // the operation must not wait for each further block
 		}

@@ -26,7 +26,9 @@ func (f *Files) SetRoot(ctx context.Context, next cid.Cid) (old cid.Cid, err err
 	if !dags.IsDirectory(node) {
 		return cid.Undef, fmt.Errorf("the new root %s of the files is not a directory", next)
 	}
-	f.Prepare(ctx, next)
+	if err := f.Prepare(ctx, next); err != nil {
+		return cid.Undef, err
+	}
 	old, commit, err := s.replaceRoot(ctx, node)
 	if err != nil {
 		return cid.Undef, err

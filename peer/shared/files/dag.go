@@ -19,13 +19,36 @@ const blockTimeout = 20 * time.Second
 
 // operationDAG returns the DAG for an operation. noteFailure receives the errors that must end the
 // operation, because mfs does not return all of them.
-func (f *Files) operationDAG(noteFailure func(error)) ipld.DAGService {
-	return timeoutDAG{detachedDAG{f.opts.Node.DAG, noteFailure}, f.timeout}
+func (f *Files) operationDAG(below ipld.DAGService, noteFailure func(error)) ipld.DAGService {
+	return timeoutDAG{detachedDAG{below, noteFailure}, f.timeout}
 }
 
 // DAG returns the DAG for the work that an operation does beside its root. Its caller must check
 // all errors.
-func (f *Files) DAG() ipld.DAGService { return f.operationDAG(func(error) {}) }
+func (f *Files) DAG() ipld.DAGService { return f.operationDAG(f.opts.Node.DAG, func(error) {}) }
+
+// interruptibleDAG fails the writes of an operation once its root's context has ended. Boxo stores
+// the nodes of a file without a context, so only that failure stops a long write.
+type interruptibleDAG struct {
+	ipld.DAGService
+	rootCtx context.Context
+	// inOperation is false while the root is being closed, which must still store nodes.
+	inOperation *atomic.Bool
+}
+
+// Add implements ipld.DAGService.
+func (d interruptibleDAG) Add(ctx context.Context, node ipld.Node) error {
+	if !d.inOperation.Load() {
+		return d.DAGService.Add(ctx, node)
+	}
+	if err := d.rootCtx.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx) // a write to a full disk waits for space
+	defer cancel()
+	defer context.AfterFunc(d.rootCtx, cancel)()
+	return d.DAGService.Add(ctx, node)
+}
 
 // detachedDAG keeps storing nodes after a root's context is cancelled, because closing a root
 // writes nodes.

@@ -2,11 +2,14 @@ package files
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -62,6 +65,46 @@ func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 	}
 	testkit.Must(t, r.put(ctx, "next", "c"))
 	r.expect(ctx, "holey long next")
+}
+
+// Boxo checks no context while it stores the nodes of a file.
+func TestLongWriteEndsWithItsClient(t *testing.T) {
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
+	const long = 8 << 20
+	for name, write := range map[string]func(mfs.FileDescriptor) error{
+		"a hole": func(f mfs.FileDescriptor) error {
+			_, err := f.Seek(long, io.SeekStart)
+			return err
+		},
+		"a new size": func(f mfs.FileDescriptor) error { return f.Truncate(long) },
+		"content": func(f mfs.FileDescriptor) error {
+			_, err := f.Write(make([]byte, long))
+			return err
+		},
+	} {
+		client, leave := context.WithCancel(ctx)
+		defer leave()
+		root, end, err := r.Begin(client)
+		testkit.Must(t, err)
+		testkit.Must(t, mfs.PutNode(root, "/f", merkledag.NodeWithData(unixfs.FilePBData(nil, 0))))
+		node, err := mfs.Lookup(root, "/f")
+		testkit.Must(t, err)
+		file, err := node.(*mfs.File).Open(client, mfs.Flags{Write: true})
+		testkit.Must(t, err)
+		leave()
+		testkit.Eventually(t, time.Minute, "the root refuses nodes", func() bool {
+			return mfs.PutNode(root, "/"+rand.Text(), leaf("probe")) != nil
+		})
+		if err := write(file); !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: got %v, want it cancelled", name, err)
+		}
+		_ = file.Close() // it fails for the same reason
+		if err := end()(ctx); !errors.Is(err, context.Canceled) {
+			t.Errorf("%s: the commit returns %v", name, err)
+		}
+	}
+	testkit.Must(t, r.put(ctx, "next", "one"))
+	r.expect(ctx, "next")
 }
 
 // An operation skips its own repeated writes. A later one stores the directory again, because a

@@ -46,7 +46,7 @@ func (f *Files) HandOver(ctx context.Context, from string, to authz.Owner) (int,
 func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	given, err := f.openRoot(reading, c, nil, f.operationDAG(cancel))
+	given, err := f.openRoot(reading, c, nil, f.operationDAG(f.opts.Node.DAG, cancel))
 	if err != nil {
 		return 0, err
 	}
@@ -54,24 +54,29 @@ func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
 	if err = cmp.Or(context.Cause(reading), err); err != nil {
 		return 0, err
 	}
+	nodes := make([]ipld.Node, len(names))
+	for i, name := range names { // before the operation, because each read may be slow
+		if nodes[i], err = entryOf(given.GetDirectory(), name); err != nil {
+			return 0, err
+		}
+	}
+	if err := f.Prepare(ctx, c); err != nil {
+		return 0, err
+	}
 	root, end, err := f.Begin(ctx)
 	if err != nil {
 		return 0, err
 	}
-	for _, name := range names {
-		if err = copyEntry(given.GetDirectory(), root.GetDirectory(), name); err != nil {
+	for i, name := range names {
+		if err = addEntry(root.GetDirectory(), name, nodes[i]); err != nil {
 			break
 		}
 	}
 	return len(names), errors.Join(err, end()(ctx))
 }
 
-// copyEntry copies an entry under a free name, unless an earlier attempt has done so.
-func copyEntry(from, to *mfs.Directory, name string) error {
-	node, err := entryOf(from, name)
-	if err != nil {
-		return err
-	}
+// addEntry adds a node under a free name, unless an earlier attempt has done so.
+func addEntry(to *mfs.Directory, name string, node ipld.Node) error {
 	for n, as := 2, name; ; n++ {
 		there, err := entryOf(to, as)
 		if errors.Is(err, os.ErrNotExist) {

@@ -2,8 +2,11 @@ package files
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // prepareBlocks is the minimum size, in blocks, of content that is replicated before its change. A
@@ -16,17 +19,20 @@ func (f *Files) Hold(ctx context.Context, root cid.Cid) (release func()) {
 	return f.opts.Hold(ctx, root)
 }
 
-// Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the
-// same, and reports any failure, so a failure here only costs time.
-func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
+// Prepare does the slow work for a DAG before it becomes part of the tree: it confirms the cold
+// blocks, and copies a large DAG to a majority. The change repeats that, and reports any failure.
+//
+// Prepare fails only if no peer can read a cold block. The caller should then make no change,
+// because the other changes of its commit would fail too.
+func (f *Files) Prepare(ctx context.Context, root cid.Cid) error {
 	s, err := f.systemOf(ctx)
 	if err != nil {
-		return
+		return nil
 	}
 	s.mu.Lock()
 	if s.ctx.Err() != nil {
 		s.mu.Unlock()
-		return
+		return nil
 	}
 	s.running.Add(1)
 	s.mu.Unlock()
@@ -34,10 +40,15 @@ func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	if err := s.prepare(ctx, root); err != nil && ctx.Err() == nil {
+	err = s.prepare(ctx, root)
+	if errors.Is(err, packs.ErrCannotRead) {
+		return err
+	}
+	if err != nil && ctx.Err() == nil {
 		s.opts.Logger.Debug("could not spread content before the change that needs it", "root", root,
 			"error", err)
 	}
+	return nil
 }
 
 func (s *fileSystem) prepare(ctx context.Context, root cid.Cid) error {
@@ -46,8 +57,11 @@ func (s *fileSystem) prepare(ctx context.Context, root cid.Cid) error {
 		return err
 	}
 	added, err := s.newBlocks(ctx, now.Root, root)
-	if err != nil || len(added) < prepareBlocks {
+	if err != nil {
 		return err
+	}
+	if len(added) < prepareBlocks {
+		return s.confirmCold(ctx, added)
 	}
 	return s.replicate(ctx, now, root) // the blocks stay until a later tree is complete
 }

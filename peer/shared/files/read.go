@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -69,19 +70,29 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 	}, nil
 }
 
-// Fetch stores the blocks that lead to a path, without delaying any change. Like an operation, it
-// fails if it waits too long. It leaves a path that does not exist to the operation.
+// Fetch stores the blocks that lead to a path, and calls Prepare for its content. It delays no
+// change. Like an operation, it fails if it waits too long for a block. It leaves a path that does
+// not exist to the operation.
 func (f *Files) Fetch(ctx context.Context, path string) error {
+	node, err := f.lookUp(ctx, path)
+	if err != nil || node == nil {
+		return err
+	}
+	return f.Prepare(ctx, node.Cid())
+}
+
+// lookUp returns the node at a path, or nil if there is none.
+func (f *Files) lookUp(ctx context.Context, path string) (ipld.Node, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, f.timeout, errBlockTimeout)
 	defer cancel()
 	root, release, err := f.Read(ctx, false)
 	if err == nil {
 		defer release()
-		if _, missed := mfs.Lookup(root, path); missed == nil {
-			return nil
+		if entry, missed := mfs.Lookup(root, path); missed == nil {
+			return entry.GetNode()
 		}
 	}
-	return cmp.Or(context.Cause(ctx), err)
+	return nil, cmp.Or(context.Cause(ctx), err)
 }
 
 // Root returns the root of the shared tree for readers on this peer.

@@ -45,6 +45,9 @@ func (s *fileSystem) replicate(ctx context.Context, base tree, next cid.Cid) err
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
+	if err := s.confirmCold(ctx, added); err != nil {
+		return errors.Join(err, <-synced)
+	}
 	lists, err := s.lists(ctx, added, listBytes)
 	if err != nil {
 		return errors.Join(err, <-synced)
@@ -93,7 +96,8 @@ func (s *fileSystem) fetchingDiff(ctx context.Context) *dagDiff {
 		}}
 }
 
-// lists encodes blocks as lists of about size bytes, with the content of the first blocks.
+// lists encodes blocks as lists of about size bytes, with the content of the first blocks. It
+// reads no cold block: a receiver that lacks some fetches them concurrently.
 func (s *fileSystem) lists(ctx context.Context, cids []cid.Cid, size int) (full [][]byte, _ error) {
 	var out bytes.Buffer
 	for _, c := range cids {
@@ -101,7 +105,7 @@ func (s *fileSystem) lists(ctx context.Context, cids []cid.Cid, size int) (full 
 			full, out = append(full, out.Bytes()), bytes.Buffer{}
 		}
 		item := holdItem{cid: c}
-		if len(full) == 0 && out.Len() < inlineLimit {
+		if len(full) == 0 && out.Len() < inlineLimit && !s.blocks.cold.IsCold(c) {
 			block, err := s.blocks.Get(ctx, c)
 			if err != nil {
 				return nil, fmt.Errorf("read block %s of the change: %w", c, err)

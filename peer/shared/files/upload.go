@@ -48,7 +48,7 @@ func (f *Files) Join(ctx context.Context) (
 func (s *fileSystem) commitUpload(ctx context.Context, w *writer, root *mfs.Root,
 	before cid.Cid) error {
 	if node, err := root.GetDirectory().GetNode(); err == nil {
-		s.Prepare(ctx, node.Cid())
+		_ = s.Prepare(ctx, node.Cid()) // the nodes are in the root already
 	}
 	err := s.lockOp(ctx)
 	s.mu.Lock()
