@@ -48,8 +48,8 @@ type Files interface {
 	SetRoot(ctx context.Context, root cid.Cid) (old cid.Cid, err error)
 	// Hold protects content from garbage collection until an operation has linked to it.
 	Hold(ctx context.Context, root cid.Cid) (release func())
-	// Prepare replicates large content before an operation links to it. It fails if no peer can read
-	// a cold block of the content.
+	// Prepare replicates large content before an operation links to it. It fails if too few peers
+	// can hold the content.
 	Prepare(ctx context.Context, root cid.Cid) error
 	// Join returns a root for an upload, which adds each node in one step and then calls commit.
 	Join(ctx context.Context) (root *mfs.Root, commit func(context.Context) error, err error)

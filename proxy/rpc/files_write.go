@@ -32,16 +32,13 @@ func (a *filesAPI) withSafeWrite(r *http.Request, body *replayBody) *http.Reques
 			if err != nil {
 				return err
 			}
-			w := safewrite.Write{Path: req.Arguments[0], Offset: offset,
-				Truncate: req.Options["truncate"] == true}
-			if err := safewrite.CheckHole(node.FilesRoot, w); err != nil {
-				return NoteFailure(req.Context, err)
-			}
 			if createsInline(req) {
 				if err := run(withoutContent(req), res, env); err != nil {
 					return err
 				}
 			}
+			w := safewrite.Write{Path: req.Arguments[0], Offset: offset,
+				Truncate: req.Options["truncate"] == true}
 			if w.RawLeaves, err = rawLeavesOf(req, node); err != nil {
 				return err
 			}

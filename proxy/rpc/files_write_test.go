@@ -218,11 +218,6 @@ func TestRefusedWrites(t *testing.T) {
 		"/f&truncate=true&cid-version=7": "unknown CID version",
 		"/f&offset=13":                   "again with --truncate",
 		"/f":                             "again with --truncate",
-
-		"/whole&offset=1073741832":                          "the file, which is at 7",
-		"/whole&offset=1073741825&truncate=true":            "the file, which is at 0",
-		"/new/f&offset=1073741825&create=true&parents=true": "beyond the end",
-		"/new&offset=1073741825&create=true&hash=identity":  "beyond the end",
 	} {
 		reply := r.uploadTo(r.ours+"files/write?arg="+query, "more")
 		if reply.StatusCode == http.StatusOK || !strings.Contains(reply.Text, want) {

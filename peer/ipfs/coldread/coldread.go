@@ -46,6 +46,8 @@ type Index interface {
 	ColdSize(multihash.Multihash) (size int, cold bool)
 	Hint(...multihash.Multihash)
 	IsLeaf(cid.Cid) bool
+	Keep(multihash.Multihash) (leaf bool, err error)
+	Unconfirmed(multihash.Multihash) bool
 	Stored(multihash.Multihash) (size int, err error)
 }
 
@@ -83,11 +85,18 @@ func (r *Reads) IsColdLeaf(c cid.Cid) bool {
 // IsUnconfirmed reports whether a block is cold, and a write may not rely on its object. It asks
 // the place at most once a minute for each object.
 func (r *Reads) IsUnconfirmed(c cid.Cid) bool {
-	if !r.IsCold(c) {
-		return false
+	return r.Enabled() && r.index.Unconfirmed(c.Hash())
+}
+
+// Doubt returns packs.ErrCannotRead for a cold block while the place is in doubt. It sends no
+// request.
+func (r *Reads) Doubt(c cid.Cid) error {
+	if r.Enabled() {
+		if _, err := r.index.Keep(c.Hash()); errors.Is(err, packs.ErrCannotRead) {
+			return err
+		}
 	}
-	_, err := r.index.Stored(c.Hash())
-	return err != nil
+	return nil
 }
 
 func (r *Reads) size(c cid.Cid) (size int, cold bool) {

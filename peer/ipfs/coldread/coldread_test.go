@@ -33,7 +33,8 @@ type allCold struct {
 func (s *allCold) ColdSize(multihash.Multihash) (int, bool) { return s.size, true }
 func (s *allCold) Hint(all ...multihash.Multihash)          { s.hints += len(all) }
 func (s *allCold) IsLeaf(cid.Cid) bool                      { return true }
-func (s *allCold) Stored(multihash.Multihash) (int, error)  { return s.size, nil }
+func (s *allCold) Keep(multihash.Multihash) (bool, error)   { return true, nil }
+func (s *allCold) Unconfirmed(multihash.Multihash) bool     { return s.gone }
 func (s *allCold) Put(context.Context, block.Block) error   { s.puts++; return nil }
 
 func (s *allCold) Get(context.Context, cid.Cid) (block.Block, error) { return nil, s.failure }

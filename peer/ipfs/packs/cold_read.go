@@ -65,6 +65,19 @@ func (s *Store) ColdSize(hash multihash.Multihash) (size int, cold bool) {
 	return 0, false
 }
 
+// Unconfirmed reports whether a block is cold, and a write may not rely on its object. A copy in
+// the cache changes nothing about that.
+func (s *Store) Unconfirmed(hash multihash.Multihash) bool {
+	if s.cold.sum().cold == 0 {
+		return false
+	}
+	if at, err := s.find(hash); err != nil || !s.cold.entryAt(at).state.isCold() {
+		return false
+	}
+	_, err := s.Stored(hash)
+	return err != nil
+}
+
 // Hint begins to fetch those blocks that are cold, for reads that will follow soon. It does not
 // wait for the place.
 func (s *Store) Hint(hashes ...multihash.Multihash) {

@@ -13,12 +13,31 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
-// confirmCold returns when this peer's cold copies of some blocks count for a change. It follows
-// the rule of all writes: the place confirms each object, or else the block is stored again.
+// confirmCold returns when this peer's cold copies of some blocks count for a change. The first
+// inlineLimit bytes count as after a put. The rest may be of any size, so it costs no request, and
+// counts unless the place is in doubt.
 func (s *fileSystem) confirmCold(ctx context.Context, cids []cid.Cid) error {
 	if !s.blocks.cold.Enabled() || len(cids) == 0 {
 		return nil
 	}
+	first := 0
+	for total := 0; first < len(cids) && total < inlineLimit; first++ {
+		size, err := s.blocks.GetSize(ctx, cids[first])
+		if err != nil {
+			return fmt.Errorf("look up block %s of the change: %w", cids[first], err)
+		}
+		total += size
+	}
+	for _, c := range cids[first:] {
+		if err := s.blocks.cold.Doubt(c); err != nil {
+			return fmt.Errorf("count the cold block %s: %w", c, err)
+		}
+	}
+	return s.confirmObjects(ctx, cids[:first])
+}
+
+// confirmObjects stores those cold blocks again on whose objects a put may not rely.
+func (s *fileSystem) confirmObjects(ctx context.Context, cids []cid.Cid) error {
 	source := s.blocks.members.NewSource()
 	var stored atomic.Bool
 	g, gctx := errgroup.WithContext(ctx)

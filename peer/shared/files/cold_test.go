@@ -114,6 +114,7 @@ func TestChangeWithColdBlocks(t *testing.T) {
 	}
 	large := r.coldFolder(ctx, many...)
 	linked, listed := r.coldFolder(ctx, "linked"), r.coldFolder(ctx, "listed")
+	r.coldFolder(ctx, "last")
 	before := r.status().Reads
 	testkit.Must(t, r.Prepare(ctx, large.Cid()))
 	testkit.Must(t, r.link(ctx, "large", large))
@@ -150,5 +151,16 @@ func TestChangeWithColdBlocks(t *testing.T) {
 		if _, err := r.blocks.Get(ctx, c); err != nil {
 			t.Errorf("a copy has counted, but is not readable: %v", err)
 		}
+	}
+
+	// Beyond the first MiB nothing is stored again, because that might fill the disk.
+	first := leaf(string(testkit.RandomBytes(inlineLimit)))
+	testkit.Must(t, r.blocks.Put(ctx, first))
+	testkit.Must(t, member.blocks.Put(ctx, leaf("last")))
+	list.Reset()
+	holdItem{cid: first.Cid()}.appendTo(&list)
+	holdItem{cid: leaf("last").Cid()}.appendTo(&list)
+	if err := steps["a list"](); !errors.Is(err, packs.ErrCannotRead) {
+		t.Errorf("a long list with a block in doubt: got %v", err)
 	}
 }

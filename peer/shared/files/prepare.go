@@ -22,8 +22,8 @@ func (f *Files) Hold(ctx context.Context, root cid.Cid) (release func()) {
 // Prepare does the slow work for a DAG before it becomes part of the tree: it confirms the cold
 // blocks, and copies a large DAG to a majority. The change repeats that, and reports any failure.
 //
-// Prepare fails only if no peer can read a cold block. The caller should then make no change,
-// because the other changes of its commit would fail too.
+// Prepare fails only if this peer or a majority cannot hold the DAG, as while their places fail.
+// The caller should then make no change, because the other changes of its commit would fail too.
 func (f *Files) Prepare(ctx context.Context, root cid.Cid) error {
 	s, err := f.systemOf(ctx)
 	if err != nil {
@@ -41,7 +41,7 @@ func (f *Files) Prepare(ctx context.Context, root cid.Cid) error {
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	err = s.prepare(ctx, root)
-	if errors.Is(err, packs.ErrCannotRead) {
+	if errors.Is(err, packs.ErrCannotRead) || errors.Is(err, ErrTooFewCopies) {
 		return err
 	}
 	if err != nil && ctx.Err() == nil {

@@ -30,10 +30,6 @@ import (
 var ErrDamaged = errors.New("the file is damaged, because its first block has both data and " +
 	"links; write all of it again with --truncate")
 
-// MaxHole bounds the zeros between the end of a file and the offset of a write. The modifier stores
-// them in leaves of 4 KiB, while all other changes wait.
-const MaxHole = 1 << 30
-
 // Write describes a call of files/write.
 type Write struct {
 	Path     string // absolute
@@ -76,32 +72,6 @@ func Run(ctx context.Context, dag ipld.DAGService, root *mfs.Root, w Write,
 		return errors.Join(err, e.replace(old))
 	}
 	return errors.Join(err, findErr)
-}
-
-// CheckHole refuses a write that would begin more than MaxHole bytes beyond the end of its file.
-// The conditions of Run apply.
-func CheckHole(root *mfs.Root, w Write) error {
-	if w.Offset <= MaxHole {
-		return nil
-	}
-	file, err := new(entry).find(root, w.Path)
-	if err != nil {
-		return err
-	}
-	var size uint64
-	if file != nil && !w.Truncate {
-		info, err := infoOf(file)
-		if err != nil {
-			return fmt.Errorf("write to %s: %w", w.Path, err)
-		}
-		size = info.FileSize()
-	}
-	if uint64(w.Offset-MaxHole) <= size {
-		return nil
-	}
-	return fmt.Errorf("write to %s: the offset %d is more than 1 GiB beyond the end of the file, "+
-		"which is at %d; correct the offset, or extend the file in several writes",
-		w.Path, w.Offset, size)
 }
 
 // SetRoot gives the file at an absolute path another root node, which boxo leaves as it is. The
@@ -162,9 +132,14 @@ func (e *entry) replace(node ipld.Node) error {
 // is.
 func reshapeIfNeeded(ctx context.Context, dag ipld.NodeGetter, file ipld.Node,
 	w Write) (ipld.Node, error) {
-	info, err := infoOf(file)
-	if err != nil {
-		return nil, err
+	info := unixfs.NewFSNode(unixfs.TFile)
+	if _, raw := file.(*merkledag.RawNode); raw {
+		info.UpdateFilesize(int64(len(file.RawData())))
+	} else {
+		var err error
+		if info, err = unixfs.ExtractFSNode(file); err != nil {
+			return nil, err
+		}
 	}
 	switch {
 	case info.Type() == unixfs.TSymlink: // kubo refuses it
@@ -177,16 +152,6 @@ func reshapeIfNeeded(ctx context.Context, dag ipld.NodeGetter, file ipld.Node,
 		return nil, ErrDamaged
 	}
 	return newRoot(file, info, !w.Truncate)
-}
-
-// infoOf describes a file by its root node.
-func infoOf(file ipld.Node) (*unixfs.FSNode, error) {
-	if _, raw := file.(*merkledag.RawNode); !raw {
-		return unixfs.ExtractFSNode(file)
-	}
-	info := unixfs.NewFSNode(unixfs.TFile)
-	info.UpdateFilesize(int64(len(file.RawData())))
-	return info, nil
 }
 
 // newRoot returns a root with the mode and the time of a file. If keep is set, the old root is its

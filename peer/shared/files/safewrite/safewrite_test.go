@@ -2,7 +2,6 @@ package safewrite
 
 import (
 	"context"
-	"math"
 	"testing"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -16,22 +15,6 @@ import (
 )
 
 // The writes themselves are compared with kubo's in package rpc.
-
-// Only the hole is limited, and not the offset.
-func TestHoleBeyondALargeFile(t *testing.T) {
-	const size = 5 * MaxHole
-	root, err := mfs.NewEmptyRoot(t.Context(), mdtest.Mock(),
-		func(context.Context, cid.Cid) error { return nil }, nil)
-	testkit.Must(t, err)
-	defer root.Close()
-	testkit.Must(t, mfs.PutNode(root, "/f", merkledag.NodeWithData(unixfs.FilePBData(nil, size))))
-	for offset, allowed := range map[int64]bool{size: true, size + MaxHole: true,
-		size + MaxHole + 1: false, math.MaxInt64: false} {
-		if err := CheckHole(root, Write{Path: "/f", Offset: offset}); (err == nil) != allowed {
-			t.Errorf("offset %d: got %v, want it allowed: %t", offset, err, allowed)
-		}
-	}
-}
 
 // A missing block stops only a write that needs it, and is never taken for a failed trial.
 func TestMissingBlock(t *testing.T) {
