@@ -35,6 +35,10 @@ const (
 	envFile      = "UNDERLAY_CLIENT"
 )
 
+// EnvBucketInHost is the setting s3_bucket_in_host for the buckets that commands name. AWS's tools
+// have no such variable.
+const EnvBucketInHost = "UNDERLAY_BUCKET_IN_HOST"
+
 // defaultAPI is the API's address with default settings.
 const defaultAPI = "http://127.0.0.1:9095"
 
@@ -183,7 +187,7 @@ func withScheme(url string) string {
 // EnvNames returns the environment variables that the commands read.
 func EnvNames() []string {
 	return []string{envAPI, envToken, envTokenFile, envAuth, envTimeout, envTLSCA, envTLSCert,
-		envTLSKey, envFile}
+		envTLSKey, envFile, EnvBucketInHost}
 }
 
 // Getenv returns an environment variable without surrounding spaces, or "" if it is not set.

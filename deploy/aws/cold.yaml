@@ -51,10 +51,11 @@ Resources:
             Principal: {AWS: !Ref PeerRoleArn}
             Action: ['s3:GetObject', 's3:PutObject', 's3:DeleteObject', 's3:AbortMultipartUpload']
             Resource: !Sub '${Bucket.Arn}/*'
-          # S3 reports a missing object as 404 only to callers that may list.
+          # S3 reports a missing object as 404 only to callers that may list. The peers read the rules
+          # above, and keep their files if one expires current objects.
           - Effect: Allow
             Principal: {AWS: !Ref PeerRoleArn}
-            Action: 's3:ListBucket'
+            Action: ['s3:ListBucket', 's3:GetLifecycleConfiguration']
             Resource: !GetAtt Bucket.Arn
 
 Outputs:

@@ -26,9 +26,9 @@ resource "aws_iam_role_policy" "cold" {
         Action   = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:AbortMultipartUpload"]
         Resource = "${local.s3_arn}${local.cold_path}/*"
       },
-      { # S3 reports a missing object as 404 only to callers that may list
+      { # S3 reports a missing object as 404 only to callers that may list; the peers check the rules
         Effect   = "Allow"
-        Action   = "s3:ListBucket"
+        Action   = ["s3:ListBucket", "s3:GetLifecycleConfiguration"]
         Resource = "${local.s3_arn}${split("/", local.cold_path)[0]}"
       },
     ]

@@ -29,7 +29,8 @@ func (b *Bucket) ReadAt(ctx context.Context, name string, p []byte, offset int64
 	return n, err
 }
 
-// ReadWithExpiry is ReadAt, and also reports whether a rule of the bucket will delete the object.
+// ReadWithExpiry is ReadAt, and also reports whether the response announces the object's deletion.
+// See [Expiry.Deletes].
 func (b *Bucket) ReadWithExpiry(ctx context.Context, name string, p []byte,
 	offset int64) (n int, expires bool, err error) {
 	if offset < 0 {
@@ -90,7 +91,7 @@ func (d *download) request() error {
 	if d.bodyEnd, err = d.endOf(rawResponse(object.ResultMetadata)); err != nil {
 		return errors.Join(err, object.Body.Close())
 	}
-	d.body, d.etag, d.expires = object.Body, object.ETag, aws.ToString(object.Expiration) != ""
+	d.body, d.etag, d.expires = object.Body, object.ETag, announcesExpiry(object)
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 
 // coldAccess is all that the peers may do in the bucket for cold packs. They delete no versions.
 const coldAccess = "[s3:GetObject s3:PutObject s3:DeleteObject s3:AbortMultipartUpload] on %s/*; " +
-	"s3:ListBucket on %s; "
+	"[s3:ListBucket s3:GetLifecycleConfiguration] on %s; "
 
 func describeAccess(policy any) (access string) {
 	for _, s := range statements(policy) {

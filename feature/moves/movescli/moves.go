@@ -170,16 +170,13 @@ func withMove(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
 	})
 }
 
-// envBucketInHost is the setting s3_bucket_in_host for the buckets that commands name. AWS's tools
-// have no such variable.
-const envBucketInHost = "UNDERLAY_BUCKET_IN_HOST"
-
 // S3Access returns the S3 endpoint, region and credentials from the usual AWS variables.
 func S3Access(ctx context.Context, s *cli.Session) (api.S3Access, error) {
 	endpoint, err := aws.S3EndpointOfEnvironment(ctx)
-	text := cmp.Or(cli.Getenv(s.Lookup, envBucketInHost), "false")
+	text := cmp.Or(cli.Getenv(s.Lookup, cli.EnvBucketInHost), "false")
 	if text != "true" && text != "false" {
-		return api.S3Access{}, fmt.Errorf("%s must be true or false, is %q", envBucketInHost, text)
+		return api.S3Access{}, fmt.Errorf("%s must be true or false, is %q", cli.EnvBucketInHost,
+			text)
 	}
 	env := func(name string) string { return cli.Getenv(s.Lookup, "AWS_"+name) }
 	return api.S3Access{Endpoint: endpoint, Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")),

@@ -40,7 +40,7 @@ func TestEndpointForBuckets(t *testing.T) {
 func TestBucketInHost(t *testing.T) {
 	s := cli.NewSession(cli.Environment{Lookup: os.LookupEnv}, nil)
 	for _, text := range []string{"", "false", "true", "maybe"} {
-		t.Setenv(envBucketInHost, text)
+		t.Setenv(cli.EnvBucketInHost, text)
 		got, err := S3Access(t.Context(), s)
 		if got.BucketInHost != (text == "true") || (err != nil) != (text == "maybe") {
 			t.Errorf("%q: got %v, %v", text, got.BucketInHost, err)

@@ -85,7 +85,7 @@ func (s *Store) Read(ctx context.Context, r Range) ([]byte, error) {
 }
 
 // ReadNow is Read for checks: it sends a request of its own, which waits for no reader. It also
-// reports whether a rule of the bucket will delete the pack.
+// reports whether the response announces the pack's deletion, for [Store.WillExpire].
 func (s *Store) ReadNow(ctx context.Context, r Range) (data []byte, expires bool, err error) {
 	return s.readIn(ctx, s.place.others, r)
 }
@@ -98,12 +98,9 @@ func (s *Store) readIn(ctx context.Context, slots chan struct{}, r Range) ([]byt
 	if err != nil {
 		return nil, false, err
 	}
-	s.expires.Store(got.expires)
+	s.expiry.announced.Store(got.expires)
 	return got.data, got.expires, nil
 }
-
-// Expires reports whether the bucket has announced an expiry for the pack that was read last.
-func (s *Store) Expires() bool { return s.expires.Load() }
 
 // Hint begins to fetch a range for a later Read, unless too many wait already. It does not block.
 func (s *Store) Hint(r Range) {

@@ -17,7 +17,7 @@ import (
 // part is the result of a read.
 type part struct {
 	data    []byte
-	expires bool // a rule of the bucket will delete the object
+	expires bool // the response announces the object's deletion
 }
 
 func (p *Place) readRequest(slots chan struct{}, name string, length int) request {

@@ -10,7 +10,6 @@ import (
 	"path"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/underlay/underlay/internal/folder"
 )
@@ -28,11 +27,11 @@ const (
 // Store is the prefix of one folder of packs, with its local record. Its methods may be
 // called from any goroutine.
 type Store struct {
-	place   *Place
-	id      string
-	dir     string // on the disk
-	expires atomic.Bool
-	ahead   readAhead
+	place  *Place
+	id     string
+	dir    string // on the disk
+	expiry expiry
+	ahead  readAhead
 
 	mu    sync.Mutex
 	state state

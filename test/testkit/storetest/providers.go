@@ -49,6 +49,10 @@ type Provider struct {
 	RefusesOperationName bool
 	// KeepsVersions keeps deleted and replaced objects, so they still take space.
 	KeepsVersions bool
+	// OwnLifecycle shows rules in Google's form, and announces an expiry in x-goog-expiration.
+	OwnLifecycle bool
+	// AnnouncesWrongRule sends x-amz-expiration for a rule about old versions, and for no other.
+	AnnouncesWrongRule bool
 
 	// The refusals of too many requests, of a write without space, and of an unknown key.
 	Busy, Full, UnknownKey Refusal
@@ -88,7 +92,7 @@ func Google() Provider {
 	p := AWS()
 	p.Name, p.Class = "Google Cloud Storage", "ARCHIVE"
 	p.Checksums, p.Busy = Ignored, TooManyRequests()
-	p.RewritesEncoding, p.RefusesOperationName = true, true
+	p.RewritesEncoding, p.RefusesOperationName, p.OwnLifecycle = true, true, true
 	p.Locks = []Refusal{{http.StatusForbidden, "RetentionPolicyNotMet", "the object is too young"},
 		{http.StatusForbidden, "ObjectUnderActiveHold", "the object is held"}}
 	return p
@@ -120,10 +124,12 @@ func B2() Provider {
 
 // Ceph is the gateway of Ceph, which hosters such as Hetzner and DigitalOcean run. Its codes are in
 // rgw_common.cc, and may come without a message. Older releases do not know the checksum headers.
-// A front end may rewrite Accept-Encoding (issue 8206 of rclone).
+// A front end may rewrite Accept-Encoding (issue 8206 of rclone). Before pull request 69642, a
+// bucket with versions announces the wrong rule.
 func Ceph() Provider {
 	p := AWS()
 	p.Name, p.Checksums, p.RewritesEncoding = "Ceph", Ignored, true
+	p.AnnouncesWrongRule = true
 	p.Full = Refusal{http.StatusForbidden, "QuotaExceeded", ""}
 	return p
 }

@@ -117,6 +117,8 @@ func (s *Store) route(r request) reply {
 	switch {
 	case r.key == "" && r.Method == http.MethodGet && query.Get("list-type") == "2":
 		return s.list(query.Get("prefix"), query.Get("continuation-token"))
+	case r.key == "" && r.Method == http.MethodGet && query.Has("lifecycle"):
+		return s.lifecycle()
 	case r.key == "":
 	case r.Method == http.MethodGet, r.Method == http.MethodHead:
 		return s.read(r)
@@ -167,7 +169,7 @@ func (s *Store) read(r request) reply {
 	if found == nil {
 		return refuse(http.StatusNotFound, "NoSuchKey", "no such object")
 	}
-	o := *found
+	o, expiry := *found, s.expiryHeader()
 	first, _, _ := strings.Cut(strings.TrimPrefix(r.Header.Get("Range"), "bytes="), "-")
 	start, err := strconv.Atoi(first)
 	switch match := r.Header.Get("If-Match"); {
@@ -184,6 +186,7 @@ func (s *Store) read(r request) reply {
 	}
 	return func(w http.ResponseWriter) {
 		maps.Copy(w.Header(), o.metadata)
+		maps.Copy(w.Header(), expiry)
 		w.Header().Set("ETag", o.etag)
 		if o.class != "STANDARD" {
 			w.Header().Set("X-Amz-Storage-Class", o.class)

@@ -50,6 +50,7 @@ type Store struct {
 	wait         string
 	breaks       int
 	hook         Hook
+	rule         Rule
 	lockPrefix   string
 	lockRefusal  Refusal // zero: no lock
 }
