@@ -13,7 +13,8 @@ import (
 
 // errExpires keeps the local files while the bucket would delete their objects.
 var errExpires = errors.New("the bucket has a rule that deletes objects after a time, so all " +
-	"packs stay on the disk; remove that rule, or limit it to old versions")
+	"packs stay on the disk; remove that rule, or limit it to old versions and allow the key " +
+	"s3:GetLifecycleConfiguration")
 
 // coolNext deletes the oldest uploaded file, if kept blocks take half of the disk's space or a
 // writer waits. It reports whether there was one.
@@ -61,10 +62,13 @@ func (c *coldTier) readBack(ctx context.Context, o *object, listed []packEntry) 
 			last = f.at
 		}
 	}
-	data, expires, err := c.store.ReadNow(ctx, o.rangeOf(last))
-	switch {
-	case err != nil:
+	data, announced, err := c.store.ReadNow(ctx, o.rangeOf(last))
+	if err != nil {
 		c.listIfChanged(err)
+		return err
+	}
+	switch expires, err := c.store.WillExpire(ctx, announced, c.opts.Round); {
+	case err != nil:
 		return err
 	case expires:
 		return errExpires

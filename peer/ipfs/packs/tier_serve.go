@@ -93,7 +93,9 @@ func (c *coldTier) serveProbes(ctx context.Context) {
 	ctx, loop := loops.Start(ctx, "probe the cold place", loops.Long)
 	defer loop.Stop()
 	for loop.Begin(); ; {
-		_ = c.probe(ctx) // ColdStatus has the failure
+		if c.probe(ctx) == nil { // ColdStatus has the failure
+			c.store.WatchRules(ctx, c.opts.Round)
+		}
 		c.store.DropUnread()
 		pause := c.probeEvery() - c.retryEvery()
 		if h := c.currentHealth(); !h.trusted() && h.archived == 0 {
