@@ -7,7 +7,9 @@ type ColdVitals struct {
 	Store    string `json:"store"`              // the ID of the peer's store, and its prefix in Place
 	Place    string `json:"place"`              // storage.cold
 	Endpoint string `json:"endpoint,omitempty"` // storage.s3_endpoint
-	Max      uint64 `json:"max"`                // storage.cold_max
+	Max      uint64 `json:"max"`                // storage.cold_max, or less if Bounded
+	// Bounded says that the size of the place's volume, or a quota that is used up, lowers Max.
+	Bounded bool `json:"bounded,omitempty"`
 
 	Bytes   uint64 `json:"bytes"`   // of the packs in the place
 	Waiting uint64 `json:"waiting"` // of full packs that wait for their upload
@@ -38,10 +40,14 @@ func (c *ColdVitals) DiskIsClogged() bool {
 	return c != nil && c.DiskUsed-min(c.Waiting, c.DiskUsed) >= c.DiskMax/5*4
 }
 
-// Space returns Disk with all the space that the peer's settings allow. That is more than Disk has
-// while the peer cannot upload cold packs.
+// Space returns Disk with all the space that the peer may use. That is more than Disk has while
+// the peer cannot upload cold packs.
 func (v Vitals) Space() DiskVitals {
 	d := v.Disk
+	// A measured Max varies with other files, so it may differ from Disk while uploads work.
+	if c := v.Cold; c != nil && c.Bounded && c.Doubt == "" && c.Failure == "" {
+		return d
+	}
 	if v.Cold != nil && d.Used+d.Free < v.Cold.Max && !v.Cold.DiskIsClogged() {
 		d.Free, d.FullIn = v.Cold.Max-d.Used, 0
 	}

@@ -36,7 +36,7 @@ type Vitals struct {
 	Traffic *TrafficVitals `json:"traffic,omitempty"`
 
 	// Cold is nil without the setting storage.cold. With it, Disk describes all of the peer's
-	// content, and the space that storage.cold_max allows.
+	// content, and the space that storage.cold_max and the place allow.
 	Cold *ColdVitals `json:"cold,omitempty"`
 
 	// SetAside lists directories of consensus data from before this peer rejoined as a new member. The

@@ -36,15 +36,16 @@ func (s *Storage) rows() []Setting {
 			"Place to which this peer moves older content: s3://BUCKET/PREFIX, or a directory on a "+
 				"large volume; empty: all content stays on the disk. See docs/operate/cold.md."),
 		live(&s.ColdMax, "storage.cold_max", defaultColdMax, checkSize,
-			"Space for this peer's content with storage.cold; storage.max then bounds only the disk."),
+			"Most content of this peer with storage.cold, if the place has the room; storage.max then "+
+				"bounds only the disk."),
 		fixed(&s.S3Endpoint, "storage.s3_endpoint", "", optional(urlProblem),
 			"URL of the S3 service of storage.cold; empty: AWS."),
-		fixed(&s.S3BucketInHost, "storage.s3_bucket_in_host", "false", nil,
-			"Send requests to BUCKET.HOST instead of HOST/BUCKET, as some S3 services require."),
 		fixed(&s.S3Region, "storage.s3_region", "", checkPrintable, "Region of that bucket."),
 		fixed(&s.S3Key, "storage.s3_key", "", checkPrintable,
 			"ID of the key for that bucket; empty: the machine's AWS credentials, such as its role."),
 		fixed(&s.S3Secret, "storage.s3_secret", "", nil, "Secret of storage.s3_key."),
+		fixed(&s.S3BucketInHost, "storage.s3_bucket_in_host", "false", nil,
+			"Send the requests of storage.cold to BUCKET.HOST, and not to HOST/BUCKET."),
 	}
 }
 

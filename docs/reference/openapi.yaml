@@ -2272,7 +2272,8 @@ components:
         store: { type: string, description: The ID of the peer's store and its prefix in the place. }
         place: { type: string }
         endpoint: { type: string }
-        max: { type: integer, description: The setting `storage.cold_max`. }
+        max: { type: integer, description: "The setting `storage.cold_max`, or less if `bounded`." }
+        bounded: { type: boolean, description: "The size of the place's volume, or a quota that is used up, lowers `max`." }
         bytes: { type: integer, description: The packs in the place. }
         waiting: { type: integer, description: Full packs that wait for their upload. }
         retired: { type: integer, description: The part of `bytes` that waits for deletion. }

@@ -22,7 +22,8 @@ func (m *packMaintainer) serveCold(ctx context.Context, hooks packs.ColdHooks) {
 // ColdSpace describes the cold packs of a node, and the disk in front of them.
 type ColdSpace struct {
 	packs.ColdStatus
-	Max int64 // storage.cold_max
+	Max     int64 // storage.cold_max, or less if Bounded
+	Bounded bool  // the space in the place lowers Max
 	// DiskUsed is the size of the blocks on the disk, without the cache. It may grow to DiskMax.
 	DiskUsed, DiskMax int64
 }
@@ -34,7 +35,7 @@ func (m *packMaintainer) coldSpace() (_ *ColdSpace, err error) {
 		return nil, nil
 	}
 	c := &ColdSpace{ColdStatus: status}
-	c.Max, _ = m.store.Capacity()
+	c.Max, c.Bounded = m.store.ColdLimit()
 	c.DiskUsed, c.DiskMax, err = m.store.DiskSpace()
 	return c, err
 }

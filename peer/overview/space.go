@@ -75,6 +75,9 @@ func (d draft) roomAlerts() []api.Alert {
 	repair := "Add a peer, enlarge the smaller disks, or " + d.storeLessAdvice() + "."
 	if slices.ContainsFunc(d.Peers, func(p api.PeerOverview) bool { return p.Space() != p.Disk }) {
 		repair = "Only the disks take new content until the uploads of cold packs work."
+	} else if slices.ContainsFunc(d.Peers, isBoundByPlace) {
+		repair = "Add a peer, enlarge the volume or quota of storage.cold, or " +
+			d.storeLessAdvice() + "."
 	} else if slices.ContainsFunc(d.Peers, isBoundByColdMax) {
 		repair = "Add a peer, raise storage.cold_max, or " + d.storeLessAdvice() + "."
 	}
@@ -83,6 +86,8 @@ func (d draft) roomAlerts() []api.Alert {
 }
 
 func isBoundByColdMax(p api.PeerOverview) bool { return p.Cold != nil && !p.Cold.DiskIsClogged() }
+
+func isBoundByPlace(p api.PeerOverview) bool { return isBoundByColdMax(p) && p.Cold.Bounded }
 
 // storeLessAdvice says how to release space. A volunteer cannot remove the pins of its mirror.
 func (d draft) storeLessAdvice() string {
@@ -95,7 +100,9 @@ func (d draft) storeLessAdvice() string {
 // diskAlerts returns an alert if a peer's disk is full, or will be.
 func (d draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	space, what, remedy := p.Space(), "disk", "Raise storage.max, enlarge the disk"
-	if isBoundByColdMax(p) {
+	if isBoundByPlace(p) {
+		what, remedy = "cold store", "Enlarge the volume or quota of storage.cold"
+	} else if isBoundByColdMax(p) {
 		what, remedy = "cold store", "Raise storage.cold_max"
 	}
 	a := api.Alert{Kind: api.AlertDisk, Peer: p.ID,

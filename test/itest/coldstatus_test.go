@@ -64,13 +64,13 @@ func TestOperatorSeesColdPacks(t *testing.T) {
 		content: testkit.RandomBytes(3 * coldStoryDisk / 2)}
 	testkit.Must(t, os.Mkdir(s.place, 0o700))
 	s.Cluster = startWithEnv(t, coldStoryEnv(), "--config", settingsFile(t,
-		fmt.Sprintf("storage: {max: %dB, cold: %q, cold_max: 1PiB}", coldStoryDisk, s.place)))
+		fmt.Sprintf("storage: {max: %dB, cold: %q, cold_max: 128MiB}", coldStoryDisk, s.place)))
 	s.user = newUser(t)
 	s.user.env = append(s.user.env, "UNDERLAY_API="+s.Peers[0].API)
 	for _, p := range s.Peers {
 		s.coldOf(p, isUploading)
 	}
-	Eventually(t, time.Minute, func() error { return s.expectSize(1 << 50) })
+	Eventually(t, time.Minute, func() error { return s.expectSize(128 << 20) })
 	s.cid = s.add(s.Peers[0], s.content, "cid-version=1")
 	s.seesPacks()
 	s.changesLimit()
@@ -93,7 +93,7 @@ func (s coldStory) seesPacks() {
 		c.DiskUsed > c.DiskMax {
 		s.t.Errorf("got %+v and %+v for %d bytes", own.Disk, c, len(s.content))
 	}
-	s.awaitStatus("iB in "+s.place+", listed ", "TO UPLOAD", "of 12.0 MiB", "of 1.0 PiB")
+	s.awaitStatus("iB in "+s.place+", listed ", "TO UPLOAD", "of 12.0 MiB", "of 128.0 MiB")
 	s.user.says("cold ls", own.Cold.Store, "in use", p.Name)
 	page, err := p.Do(http.MethodGet, p.API+"/ui/")
 	testkit.Must(s.t, errors.Join(err, contains(string(page), "iB in cold packs"),
@@ -112,8 +112,12 @@ func (s coldStory) seesPacks() {
 }
 
 func (s coldStory) changesLimit() {
-	s.Reconfigure(s.Peers[0], "storage", "cold_max", "1TiB")
-	Eventually(s.t, time.Minute, func() error { return s.expectSize(1 << 40) })
+	s.Reconfigure(s.Peers[0], "storage", "cold_max", "1PiB")
+	s.coldOf(s.Peers[0], func(p api.PeerOverview) bool { // the volume is smaller
+		return p.Cold.Bounded && p.Cold.Max < 1<<50 && p.Disk.Free < 1<<49 && isUploading(p)
+	})
+	s.Reconfigure(s.Peers[0], "storage", "cold_max", "96MiB")
+	Eventually(s.t, time.Minute, func() error { return s.expectSize(96 << 20) })
 }
 
 // seesOutage takes the directory away. Only the room shrinks, and nothing delays a rolling update.
@@ -130,7 +134,7 @@ func (s coldStory) seesOutage() {
 		s.t.Errorf("the status takes an outage for a full store:\n%s", text)
 	}
 	s.awaitCaution("")
-	testkit.Must(s.t, s.expectSize(1<<40))
+	testkit.Must(s.t, s.expectSize(96<<20))
 	s.user.fails("cold ls", "cannot list "+s.place)
 	testkit.Must(s.t, os.Rename(s.place+".away", s.place))
 	for _, p := range s.Peers {

@@ -44,6 +44,14 @@ func (l Limits) forVolume(volume disk.Space) Limits {
 	return l
 }
 
+// headroom returns how many bytes of a volume stay free.
+func (l Limits) headroom(volume disk.Space) int64 {
+	if l.Share <= 0 || volume.Unsized {
+		return minFree
+	}
+	return max(minFree, int64(float64(volume.Size)*(1-l.Share)))
+}
+
 // ErrFull reports that the store is full. It is a syscall.ENOSPC too.
 var ErrFull error = fullError{}
 
@@ -59,6 +67,8 @@ type spaceLimiter struct {
 	volume   *disk.Volume
 	store    *packs.Store
 	limit    atomic.Pointer[Limits]
+	// placeLimit is the most kept bytes that the disk and the place take together; 0: unknown.
+	placeLimit atomic.Int64
 
 	mu            sync.Mutex // held while measuring and freeing space
 	stats         packs.Stats
@@ -124,13 +134,19 @@ func (s *Store) FreeSpace() (int64, error) {
 func (s *spaceLimiter) diskFree() (free, total int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.remeasure()
+}
+
+// remeasure is diskFree for a caller that holds mu.
+func (s *spaceLimiter) remeasure() (free, total int64, err error) {
 	s.stats = s.store.Stats()
 	s.admittedBytes = 0
 	missing, total, err := s.deficit(packs.Kept)
 	if err != nil {
 		return 0, 0, err
 	}
-	return s.stats.Cached - missing, total, nil
+	free = s.stats.Cached - missing
+	return free, total, s.updatePlaceLimit(free)
 }
 
 // admit returns nil if there is free space for blocks of a class, ErrFull if not.
@@ -212,11 +228,7 @@ func (s *spaceLimiter) deficit(class packs.Class) (missing, total int64, err err
 	}
 	l := s.limit.Load().forVolume(volume)
 	total = volume.Size
-	headroom := int64(minFree)
-	if l.Share > 0 {
-		headroom = max(headroom, int64(float64(total)*(1-l.Share)))
-	}
-	missing = headroom + s.admittedBytes - volume.Free
+	missing = l.headroom(volume) + s.admittedBytes - volume.Free
 	if l.Max > 0 {
 		missing = max(missing, s.stats.Used()+s.admittedBytes-l.Max)
 		total = min(total, l.Max)

@@ -3,11 +3,9 @@ package blocks
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 
 	"github.com/underlay/underlay/internal/disk"
-	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -44,10 +42,6 @@ func (s *spaceLimiter) coldOptions(o Options) *packs.ColdOptions {
 	return &c
 }
 
-// Capacity returns the limit on kept blocks, if the store has ever used its place. An outage does
-// not lower it.
-func (s *Store) Capacity() (bytes int64, ok bool) { return s.space.coldLimit(), s.UsesPlace() }
-
 // DiskSpace returns the bytes on the disk without the cache, and the size to which they may grow.
 func (s *Store) DiskSpace() (used, most int64, err error) {
 	free, _, err := s.space.diskFree()
@@ -56,8 +50,6 @@ func (s *Store) DiskSpace() (used, most int64, err error) {
 	used = s.space.stats.Used() - s.space.stats.Cached
 	return used, max(0, used+free), err
 }
-
-func (s *spaceLimiter) coldLimit() int64 { return cmp.Or(s.limit.Load().Cold, math.MaxInt64/2) }
 
 // free returns the free space for kept blocks, which may be negative, and the total space. Both are
 // those of the disk, unless its files go to the place.
@@ -69,26 +61,12 @@ func (s *spaceLimiter) free() (free, total int64, err error) {
 	s.mu.Lock()
 	stats := s.stats
 	s.mu.Unlock()
-	limit := s.coldLimit()
+	limit, _ := s.coldLimit()
 	draining := s.store.Draining() && free+stats.Kept-stats.Staying >= drainingPacks*s.packSize
 	if left := limit - stats.Held(); draining || left < free {
 		return left, limit, nil
 	}
 	return free, total, nil
-}
-
-// admitHeld refuses kept blocks above the limit of a store with a place. The caller holds mu.
-func (s *spaceLimiter) admitHeld(class packs.Class, bytes int64) error {
-	exceeds := func() bool { return s.stats.Held()+s.admittedBytes+bytes > s.coldLimit() }
-	if class != packs.Kept || !s.store.HasCold() || !exceeds() {
-		return nil
-	}
-	if s.stats, s.admittedBytes = s.store.Stats(), 0; !exceeds() {
-		return nil
-	}
-	s.refused.Store(true)
-	return fmt.Errorf("%w: %w: storage.cold_max is %s; raise it, or store less", ErrFull,
-		packs.ErrPlaceFull, human.Size(uint64(s.coldLimit())))
 }
 
 // whyFilesStay returns the end of the message about a full disk.

@@ -17,8 +17,12 @@ import (
 
 // openCold returns a store with a directory as its place. mayUpload is the answer to each round.
 func openCold(t *testing.T, limits Limits, mayUpload error) *Store {
+	return openColdIn(t, cold.Options{Place: t.TempDir()}, limits, mayUpload)
+}
+
+func openColdIn(t *testing.T, place cold.Options, limits Limits, mayUpload error) *Store {
 	s, err := Open(Options{Repo: t.TempDir(), Limits: limits,
-		Cold: &packs.ColdOptions{Place: cold.New(cold.Options{Place: t.TempDir()}), Round: time.Minute}})
+		Cold: &packs.ColdOptions{Place: cold.New(place), Round: time.Minute}})
 	testkit.Must(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -13,5 +13,6 @@
 // directory of a place is never created. Files of others in a store are neither listed nor removed.
 //
 // Start reading at place.go; store.go has the objects of one store, reads.go reads ahead, tokens.go
-// detects copies of a disk, and survey.go lists and removes whole stores.
+// detects copies of a disk, room.go measures the volume, and survey.go lists and removes whole
+// stores.
 package cold

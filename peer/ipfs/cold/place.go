@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
@@ -29,6 +30,8 @@ type Options struct {
 	S3     api.S3Access
 	Data   string       // the peer's data directory, whose disk a write never fills
 	Client *http.Client // may be nil
+	// Measure measures the volume of a directory; nil: [disk.Measure].
+	Measure func(path string) (disk.Space, error)
 }
 
 // Place is a bucket or a directory with stores. Its methods may be called from any goroutine.

@@ -100,6 +100,7 @@ func (p *Place) Open(packs string) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{place: p, dir: dir, id: strings.TrimPrefix(filepath.Base(dir), dirPrefix)}
+	s.volume.measuring = make(chan struct{}, 1)
 	raw, err := os.ReadFile(filepath.Join(dir, stateName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

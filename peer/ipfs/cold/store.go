@@ -32,6 +32,7 @@ type Store struct {
 	dir    string // on the disk
 	expiry expiry
 	ahead  readAhead
+	volume volumeGauge
 
 	mu    sync.Mutex
 	state state

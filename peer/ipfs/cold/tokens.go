@@ -90,6 +90,7 @@ func without(all, some []string) []string {
 // of a round has passed. Its success shows that the key may write, delete and list. Only one
 // goroutine may call it.
 func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
+	_ = s.Measure(ctx) // so that a new store never promises more; uploads report a failure
 	if err := s.mark(ctx, owner); err != nil {
 		return err
 	}
@@ -178,6 +179,9 @@ func (s *Store) mark(ctx context.Context, owner Owner) error {
 	raw, err := json.Marshal(owner)
 	if err == nil {
 		err = s.place.put(ctx, s.path(markerName), raw)
+	}
+	if errors.Is(err, folder.ErrFull) && s.InUse() {
+		return nil // only rounds can free the place, and their empty tokens may still fit
 	}
 	if err != nil && !errors.Is(err, folder.ErrLocked) {
 		return err

@@ -182,7 +182,7 @@ func (c *coldTier) expectsDeletion() bool {
 
 // draining is Store.Draining.
 func (c *coldTier) draining() bool {
-	if !c.usesPlace() || c.store.Expires() {
+	if !c.usesPlace() || c.store.Expires() || c.room().Unknown {
 		return false
 	}
 	h := c.currentHealth()

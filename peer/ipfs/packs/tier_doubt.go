@@ -91,6 +91,9 @@ func (c *coldTier) probe(ctx context.Context) error {
 		return ctx.Err()
 	}
 	c.changePlace(func(h *placeHealth) { h.noteProbe(err) })
+	if err == nil {
+		_ = c.store.Measure(ctx) // the last measurement stays, and uploads report a failure
+	}
 	return err
 }
 

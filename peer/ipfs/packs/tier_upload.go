@@ -29,8 +29,13 @@ func (c *coldTier) upload(ctx context.Context, p fullPack) error {
 	if float64(linkBytes(p.blocks)) >= stayingShare*float64(size) {
 		return c.markStaying(p.number)
 	}
-	o := &object{name: c.beginUpload(p.number), size: size}
 	list := encodeColdList(p.blocks, size)
+	release, err := c.store.ReserveUpload(ctx, size+int64(len(list)), c.reserve())
+	if err != nil {
+		return err
+	}
+	defer release()
+	o := &object{name: c.beginUpload(p.number), size: size}
 	if err := c.store.Upload(ctx, o.name, list, p.content); err != nil {
 		return err
 	}

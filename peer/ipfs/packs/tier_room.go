@@ -1,0 +1,30 @@
+package packs
+
+import (
+	"errors"
+
+	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/peer/ipfs/cold"
+)
+
+// PlaceRoom returns the room for further packs, and the bytes of the live blocks that the place has
+// already. It sends no request. The room is not limited before the store uses a place.
+func (s *Store) PlaceRoom() (room cold.Room, uploaded int64) {
+	if !s.UsesPlace() {
+		return cold.Room{}, 0
+	}
+	return s.cold.room(), s.cold.sum().live
+}
+
+// room believes a refusal more than a measurement, because a quota may show in no size.
+func (c *coldTier) room() cold.Room {
+	room, h := c.store.Room(c.reserve()), c.currentHealth()
+	if errors.Is(errors.Join(h.failures[renewing], h.failures[uploading]), folder.ErrFull) {
+		room.Limited, room.Bytes = true, 0
+	}
+	return room
+}
+
+func (c *coldTier) reserve() cold.Reserve {
+	return cold.Reserve{PackSize: c.opts.PackSize, Retired: c.sum().retired}
+}
