@@ -80,5 +80,5 @@ const (
 	StoreUnused  = "unused"        // it is of this cluster, and no member uses it
 	StoreForeign = "other_cluster" // another cluster wrote it
 	StoreRecent  = "recently_used" // no member uses it, but a peer has in the last three hours
-	StoreUnknown = "unknown"       // it lacks its marker or token, or a member that is down may use it
+	StoreUnknown = "unknown"       // it has no marker or token, or an absent peer may use it
 )

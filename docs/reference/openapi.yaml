@@ -2294,7 +2294,7 @@ components:
       properties:
         id: { type: string }
         place: { type: string }
-        state: { type: string, enum: [in_use, recently_used, unused, other_cluster, unknown], description: "`recently_used`: no member uses it, but a peer has in the last three hours. `unknown`: it does not name its cluster or its last use, or a member that is down may use it." }
+        state: { type: string, enum: [in_use, recently_used, unused, other_cluster, unknown], description: "`recently_used`: no member uses it, but a peer has in the last three hours. `unknown`: it does not name its cluster or its last use, a member that is down may use it, or the cluster is a trial." }
         peer: { type: string, description: "The members that use the store, or else the peer that wrote it." }
         packs: { type: integer }
         bytes: { type: integer }

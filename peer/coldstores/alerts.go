@@ -2,12 +2,12 @@ package coldstores
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/overview"
@@ -16,9 +16,14 @@ import (
 // Section returns the part of the cold packs in the overview.
 func (s *Stores) Section() overview.Section {
 	return overview.Section{Summarize: alerts, Report: func(ctx context.Context, v *api.Vitals) {
-		// The stores that a trial does not use may be those of the original cluster.
-		if v.Cold != nil && trial.Check(consensus.WithStale(ctx), s.o.State) == nil {
+		if v.Cold == nil {
+			return
+		}
+		switch err := s.checkNoTrial(ctx); {
+		case err == nil:
 			v.Cold.Unused = s.Unused()
+		case errors.Is(err, trial.ErrTrial):
+			s.unused.Store(nil) // a search before the restore may have found the original's stores
 		}
 	}}
 }

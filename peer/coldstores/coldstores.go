@@ -3,9 +3,9 @@
 //
 // Promise: a store is removed only while every member answers and names another store as its own,
 // and every pin has a copy. Another cluster with the same secret marks its stores like this one.
-// A store whose token is under three rounds old is therefore neither called unused nor removed, and
-// a trial removes none. Without a request, the places are listed once a day and up to twice after a
-// change of the members' stores, and only by the leader.
+// A store whose token is under three rounds old is therefore neither called unused nor removed. In
+// a trial that holds for every store. Without a request, the places are listed once a day and up to
+// twice after a change of the members' stores, and only by the leader.
 //
 // Start reading at [Stores.List]; remove.go has the refusals, and alerts.go the alerts.
 package coldstores
@@ -24,8 +24,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
@@ -155,6 +157,7 @@ func (s *Stores) listPlaces(ctx context.Context, o api.Overview) (l listing) {
 			l.errors = append(l.errors, p.Label()+" does not answer, so its store is unknown")
 		}
 	}
+	isTrial := s.checkNoTrial(ctx) != nil
 	for _, found := range syncs.Parallel(byPlace(o), func(members []api.PeerOverview) placeListing {
 		return s.listPlace(ctx, members)
 	}) {
@@ -163,7 +166,7 @@ func (s *Stores) listPlaces(ctx context.Context, o api.Overview) (l listing) {
 				found.member.Cold.Place, found.err))
 		}
 		for _, info := range found.stores {
-			l.add(s.describe(info, found.member.Cold.Place, o), idOf(found.member))
+			l.add(s.describe(info, found.member.Cold.Place, o, isTrial), idOf(found.member))
 		}
 	}
 	slices.SortFunc(l.stores, func(a, b foundStore) int {
@@ -223,7 +226,9 @@ func byPlace(o api.Overview) [][]api.PeerOverview {
 }
 
 // describe returns a store with the member or the cluster that uses it.
-func (s *Stores) describe(info storeInfo, place string, o api.Overview) api.ColdStore {
+func (s *Stores) describe(
+	info storeInfo, place string, o api.Overview, isTrial bool,
+) api.ColdStore {
 	store := api.ColdStore{ID: info.ID, Place: place, Peer: info.Peer, Packs: info.Packs,
 		Bytes: info.Bytes, Active: info.LastToken}
 	switch users := usersOf(o, info.ID); {
@@ -233,12 +238,17 @@ func (s *Stores) describe(info storeInfo, place string, o api.Overview) api.Cold
 		store.State = api.StoreForeign
 	case s.isRecent(info.LastToken):
 		store.State = api.StoreRecent
-	case info.Cluster == "" || info.LastToken.IsZero() || o.Answering() < len(o.Peers):
+	case info.Cluster == "" || info.LastToken.IsZero() || o.Answering() < len(o.Peers) || isTrial:
 		store.State = api.StoreUnknown
 	default:
 		store.State = api.StoreUnused
 	}
 	return store
+}
+
+// checkNoTrial fails if a store without a member may belong to the original of a trial.
+func (s *Stores) checkNoTrial(ctx context.Context) error {
+	return trial.Check(consensus.WithStale(ctx), s.o.State)
 }
 
 // idlePeriod is how long after its last token a store may still have a running disk.

@@ -77,7 +77,7 @@ func TestStoreWithoutAMember(t *testing.T) {
 		if row.age != noToken {
 			info.LastToken = now.Add(-row.age)
 		}
-		store := s.describe(info, "/p", healthy())
+		store := s.describe(info, "/p", healthy(), false)
 		if store.State != row.state {
 			t.Errorf("%+v: got the state %s", row, store.State)
 		}

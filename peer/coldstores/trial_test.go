@@ -16,7 +16,8 @@ import (
 // The stores of the original cluster look unused to a trial.
 func TestTrialCallsNoStoreUnused(t *testing.T) {
 	ctx, state := authz.AsOperator(t.Context()), lone.Open(t, t.TempDir())
-	s := &Stores{o: Options{State: state}}
+	s := hourlyStores()
+	s.o.State = state
 	s.unused.Store(&[]string{"X"})
 	unused := func() int {
 		v := api.Vitals{Cold: new(api.ColdVitals)}
@@ -30,5 +31,13 @@ func TestTrialCallsNoStoreUnused(t *testing.T) {
 	}
 	if after := unused(); before != 1 || after != 0 {
 		t.Errorf("%d stores are unused before the trial, and %d during it", before, after)
+	}
+	if measured := s.Unused(); len(measured) > 0 {
+		t.Errorf("the metric counts %v", measured)
+	}
+	stopped := storeInfo{ID: "X", Cluster: "ours", LastToken: time.Now().Add(-quietPeriod)}
+	store := s.describe(stopped, "/p", healthy(), s.checkNoTrial(ctx) != nil)
+	if store.State != api.StoreUnknown {
+		t.Errorf("the store of a stopped original is listed as %s", store.State)
 	}
 }
