@@ -47,6 +47,13 @@ func New(from blockservice.BlockService, cold Cold) *Service {
 		backlog: semaphore.NewWeighted(maxBacklog), links: semaphore.NewWeighted(maxLinks)}
 }
 
+// With returns a service for other blocks, which shares the limits of s.
+func (s *Service) With(from blockservice.BlockService, cold Cold) *Service {
+	other := *s
+	other.Blocks, other.cold = observe(from), cold
+	return &other
+}
+
 func (s *Service) isCold(c cid.Cid) bool { return s.cold != nil && s.cold.IsCold(c) }
 
 // callOptions travel in a context, because boxo's block service is between a caller and the store.

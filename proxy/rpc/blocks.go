@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
 	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/packs"
@@ -36,10 +38,9 @@ type clusterBlocks struct {
 	blockstore.GCBlockstore // this node's
 	peers                   link.Members
 	requestSlots            chan struct{} // semaphore: one token per block being requested
-	allowPlaceholders       bool          // see usePlaceholders
+	onlyLinks               bool          // other peers' cold leaves may be placeholders
 
-	get, getAndCache, getPlaceholder *link.Method[blockArg, []byte]
-
+	get    *link.Method[getArg, []byte]
 	remove *link.Method[blockArg, removeReply]
 	has    *link.Method[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
 }
@@ -54,10 +55,17 @@ type blockArg struct {
 	Cid clusterapi.Cid `json:"arg"`
 }
 
-// The options of block/get between members. A member that ignores them sends the block.
+// getArg is the argument of block/get between members. A member that ignores Use sends the block.
+type getArg struct {
+	Cid clusterapi.Cid `json:"arg"`
+	Use string         `json:"use,omitempty"`
+}
+
 const (
-	cacheOption       = "cache"       // a cold block enters the cache of its holder
-	placeholderOption = "placeholder" // the reply for a cold leaf may be its placeholder
+	useRead  = "read"  // a cold block enters the cache of its holder
+	useLinks = "links" // the reply for a cold leaf is leafReply and its size
+
+	leafReply = "a cold leaf of "
 )
 
 // maxBlockRequests limits the blocks that are requested from other peers at a time.
@@ -66,13 +74,8 @@ const maxBlockRequests = 64
 func newClusterBlocks(own blockstore.GCBlockstore, peers link.Members) *clusterBlocks {
 	b := &clusterBlocks{GCBlockstore: own, peers: peers,
 		requestSlots: make(chan struct{}, maxBlockRequests)}
-	getWith := func(options string) *link.Method[blockArg, []byte] {
-		return link.NewMethod[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true"+options,
-			link.CallTimeout, nil)
-	}
-	b.get = getWith("")
-	b.getAndCache = getWith("&" + cacheOption + "=true")
-	b.getPlaceholder = getWith("&" + placeholderOption + "=true")
+	b.get = link.NewMethod[getArg, []byte](peers, "/node/api/v0/block/get?offline=true",
+		link.CallTimeout, nil)
 	b.remove = link.NewMethod[blockArg, removeReply](peers,
 		"/node/api/v0/block/rm?force=true", link.CallTimeout, nil) // no error without the block
 	b.has = link.NewMethod(peers, "/node/has", link.CallTimeout, b.handleHas)
@@ -85,25 +88,46 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 	if !ipld.IsNotFound(err) {
 		return block, err
 	}
-	get := b.get
-	if b.allowPlaceholders {
-		get = b.getPlaceholder
+	arg := getArg{Cid: clusterapi.NewCid(c)}
+	if b.onlyLinks {
+		arg.Use = useLinks
 	} else if ipfsblocks.CachesCold(ctx) {
-		get = b.getAndCache
+		arg.Use = useRead
 	}
 	return callOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
-		data, err := get.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
+		data, err := b.get.Call(ctx, id, arg)
 		if err != nil {
 			return nil, b.explain(ctx, id, c, err)
 		}
 		if blockhash.Matches(ctx, c, data) {
 			return blocks.NewBlockWithCid(data, c)
 		}
-		if placeholder := coldread.AsPlaceholder(c, data); placeholder != nil && b.allowPlaceholders {
-			return placeholder, nil
+		if text, isLeaf := strings.CutPrefix(string(data), leafReply); isLeaf && b.onlyLinks {
+			if size, err := strconv.ParseUint(text, 10, 31); err == nil {
+				return coldread.Placeholder(c, int(size))
+			}
 		}
 		return nil, fmt.Errorf("block %s of peer %s: %w", c, id, blockstore.ErrHashMismatch)
 	})
+}
+
+// blocksForMembers serves the requests of Get. withAcks sets the status of an unreadable block.
+func blocksForMembers(o Options, commands http.Handler) http.Handler {
+	uses := func(use string) func(*http.Request) bool {
+		return func(r *http.Request) bool { return r.URL.Query().Get("use") == use }
+	}
+	cold, whole := ipfs.ColdReads(o.Node), withAcks(commands)
+	links := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c, err := cid.Decode(r.URL.Query().Get("arg")); err == nil {
+			if size, ok := cold.LeafSize(c); ok {
+				_, _ = fmt.Fprint(w, leafReply, size) // fails only if the member has left
+				return
+			}
+		}
+		// The caller may be pin/verify, from which a cached copy must not hide a missing object.
+		whole.ServeHTTP(w, r.WithContext(ipfsblocks.FromPlace(r.Context())))
+	})
+	return choose(uses(useLinks), links, withContextIf(o.ForReads, uses(useRead), whole))
 }
 
 // explain returns a packs.ErrCannotRead if a peer has a block that it has failed to send. Kubo's

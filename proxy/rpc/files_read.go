@@ -57,8 +57,8 @@ func (a *filesAPI) runOnView(r *http.Request, req *cmds.Request, res cmds.Respon
 	}
 	err = run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
 		node := a.nodeWithRoot(r, root)
-		if option(r, "with-local") {
-			useLocalityPlaceholders(node, isOffline(r))
+		if commandIn(req) == "files/stat" && option(r, "with-local") {
+			node = forLocality(node, isOffline(r))
 		}
 		return node, nil
 	}))

@@ -43,8 +43,8 @@ type clusterLinks struct {
 var _ ipld.LinkGetter = clusterLinks{}
 
 func newClusterLinks(blocks *clusterBlocks, cold *coldread.Reads) clusterLinks {
-	l := clusterLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
-		blocks: blocks, cold: cold}
+	l := clusterLinks{DAGService: offlineDAG(blocks), blocks: blocks, cold: cold,
+		own: coldDAG{offlineDAG(blocks.GCBlockstore), cold}}
 	l.remoteLinks = link.NewMethod(blocks.peers, "/node/blocks/links", link.CallTimeout, l.handleLinks)
 	return l
 }
@@ -53,11 +53,22 @@ func offlineDAG(blocks blockstore.Blockstore) ipld.DAGService {
 	return merkledag.NewDAGService(blockservice.New(blocks, offline.Exchange(blocks)))
 }
 
+// coldDAG is a DAG that reads no cold leaf for its links.
+type coldDAG struct {
+	ipld.DAGService
+	cold *coldread.Reads
+}
+
 // GetLinks implements ipld.LinkGetter.
-func (l clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
-	if l.cold.IsColdLeaf(c) {
+func (d coldDAG) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
+	if d.cold.IsColdLeaf(c) {
 		return nil, nil
 	}
+	return ipld.GetLinks(ctx, d.DAGService, c)
+}
+
+// GetLinks implements ipld.LinkGetter.
+func (l clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
 	links, err := ipld.GetLinks(ctx, l.own, c)
 	if !ipld.IsNotFound(err) {
 		return links, err

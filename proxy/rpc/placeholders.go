@@ -2,59 +2,41 @@ package rpc
 
 import (
 	"context"
-	"net/http"
 	"sync/atomic"
 
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// usePlaceholders makes a copy of a node return placeholders for cold leaves, in its blockstore and
-// its block service. Paths are still resolved with the real blocks.
-func usePlaceholders(node *core.IpfsNode) {
-	cold, below := ipfs.ColdReads(node), node.Blocks.Blockstore()
-	if all, ok := node.Blockstore.(*clusterBlocks); ok {
+// withPlaceholders returns a copy of a node whose blockstore and block service return placeholders
+// for cold leaves. Its DAG and its paths still have the real blocks.
+func withPlaceholders(node *core.IpfsNode) *core.IpfsNode {
+	cold, store, below := ipfs.ColdReads(node), node.Blockstore, node.Blocks.Blockstore()
+	if all, ok := store.(*clusterBlocks); ok {
 		changed := *all
-		changed.allowPlaceholders = true
-		node.Blockstore, below = &changed, &changed
+		changed.onlyLinks = true
+		store, below = &changed, &changed
 	}
-	node.Blockstore = blockstore.NewGCBlockstore(cold.Placeholders(node.Blockstore), node.Blockstore)
+	node = ipfs.CopyNode(node)
+	node.Blockstore = blockstore.NewGCBlockstore(cold.Placeholders(store), store)
 	node.Blocks = ipfs.DenylistsOf(node).Blocks(
 		blockservice.New(cold.Placeholders(below), node.Blocks.Exchange()))
+	return node
 }
 
-// withPlaceholdersIf applies usePlaceholders to the node of some requests.
-func withPlaceholdersIf(some func(*http.Request) bool, next http.Handler) http.Handler {
-	wrap := func(run cmds.Function) cmds.Function {
-		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-			return run(req, res, onNodeCopy(env, func(node *core.IpfsNode) error {
-				usePlaceholders(node)
-				return nil
-			}))
-		}
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if some(r) {
-			r = withWrapper(r, wrap)
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// useLocalityPlaceholders is usePlaceholders for files/stat with the option with-local. The command
-// also needs the content of its root, which an offline request reads first from the same store.
-func useLocalityPlaceholders(node *core.IpfsNode, offline bool) {
-	whole := node.Blockstore
-	usePlaceholders(node)
+// forLocality is withPlaceholders for files/stat with the option with-local. The command also needs
+// the content of its root, which an offline request reads first from the same store.
+func forLocality(node *core.IpfsNode, offline bool) *core.IpfsNode {
+	outline := withPlaceholders(node)
 	if offline {
-		node.Blockstore = &wholeFirstBlock{GCBlockstore: node.Blockstore, whole: whole}
+		outline.Blockstore = &wholeFirstBlock{GCBlockstore: outline.Blockstore, whole: node.Blockstore}
 	}
+	return outline
 }
 
 // wholeFirstBlock reads its first block from another store.

@@ -31,7 +31,7 @@ func provideAnywhere(k kubo, nodes nodes, peers link.Members) http.Handler {
 	immediate := announcer{own, peers, link.NewMethod[blockArg, []byte](peers,
 		nodePath+"/api/v0/routing/provide", 0, nil)}
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
-		node := ipfs.CopyNode(nodes.cluster)
+		node := ipfs.CopyNode(nodes.outline)
 		node.DAG = merkledag.NewDAGService(node.Blocks)
 		node.Provider = clusterProvider{node.Provider, queued, r.Context()}
 		if node.HasActiveDHTClient() {

@@ -14,37 +14,33 @@ import (
 	"github.com/underlay/underlay/internal/callopts"
 	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
 // withReadAhead serves the commands that walk DAGs on copies of a node that read ahead. Commands
-// that need only links get placeholders for cold leaves, so nothing is requested from the place.
+// that need only links get placeholders there.
 func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handler, error) {
-	content, err := readingAhead(k, node, ipfs.ColdReads(node))
+	cold, outline := ipfs.ColdReads(node), withPlaceholders(node)
+	service := readahead.New(node.Blocks, cold)
+	content, err := readingAhead(k, node, service)
 	if err != nil {
 		return nil, err
 	}
-	node = ipfs.CopyNode(node)
-	usePlaceholders(node)
-	links, err := readingAhead(k, node, nil)
+	links, err := readingAhead(k, outline, service.With(outline.Blocks, withoutLeaves{cold}))
 	if err != nil {
 		return nil, err
 	}
-	others = withPlaceholdersIf(needsOnlyLinks, others)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch t := traitsOf(commandOf(r)); {
-		case t.walks && t.links:
-			links.ServeHTTP(w, r)
-		case t.walks:
-			content.ServeHTTP(w, r)
-		default:
-			others.ServeHTTP(w, r)
-		}
-	}), nil
+	return choose(needsOnlyLinks, links, choose(walks, content, others)), nil
 }
 
-// readingAhead serves all commands on a copy of a node that reads ahead. cold may be nil.
-func readingAhead(k kubo, node *core.IpfsNode, cold readahead.Cold) (http.Handler, error) {
-	service := readahead.New(node.Blocks, cold)
+// withoutLeaves keeps the leaves that have placeholders from being hinted.
+type withoutLeaves struct{ *coldread.Reads }
+
+// IsCold implements readahead.Cold.
+func (w withoutLeaves) IsCold(c cid.Cid) bool { return w.Reads.IsCold(c) && !w.IsColdLeaf(c) }
+
+// readingAhead serves all commands on a copy of a node, which reads its DAGs from a service.
+func readingAhead(k kubo, node *core.IpfsNode, service *readahead.Service) (http.Handler, error) {
 	node = ipfs.CopyNode(node)
 	allowed := ipfs.DenylistsOf(node).Blocks(service.Blocks)
 	node.DAG = boundSessions{merkledag.NewDAGService(allowed)}

@@ -72,12 +72,12 @@ func New(o Options) (*API, error) {
 	blocks := newClusterBlocks(removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
 	links := newClusterLinks(blocks, ipfs.ColdReads(o.Node))
 	nodes := newNodes(o, blocks, links)
-	var own, cluster, writing, members, listing http.Handler
+	var own, cluster, outline, writing, members, listing http.Handler
 	for _, on := range []struct {
 		node    *core.IpfsNode
 		handler *http.Handler
-	}{{nodes.own, &own}, {nodes.cluster, &cluster}, {nodes.writing, &writing},
-		{nodes.members, &members}, {nodes.listing, &listing}} {
+	}{{nodes.own, &own}, {nodes.cluster, &cluster}, {nodes.outline, &outline},
+		{nodes.writing, &writing}, {nodes.members, &members}, {nodes.listing, &listing}} {
 		commands, err := kubo.commands(on.node)
 		if err != nil {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
@@ -92,10 +92,8 @@ func New(o Options) (*API, error) {
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
 		next = withContextIf(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.intercept(next)))
-		next = withContextIf(ipfsblocks.ForBulkReader, readsInBulk, next)
-		next = withContextIf(ipfsblocks.FromPlace, verifiesBlocks, next)
 		return withContextIf(o.ForReads, onlyReads, settings.intercept(proxy.WithConsistency(
-			withAllOwners(withAcks(withWrite(o.Writes, next))))))
+			withAllOwners(withAcks(withWrite(o.Writes, withColdRules(next)))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectLocal(o.Collect, own),
@@ -115,8 +113,7 @@ func New(o Options) (*API, error) {
 	whole["repo/gc"] = collectAll(o.Peers, own)
 	whole["repo/stat"] = statCluster(kubo, o, blocks)
 	whole["stats/repo"] = whole["repo/stat"]
-	cluster = withLinkCache(withPlaceholdersIf(needsOnlyLinks, cluster))
-	whole[""] = common(byBlocks(own, cluster, writing))
+	whole[""] = common(byBlocks(own, withLinkCache(choose(needsOnlyLinks, outline, cluster)), writing))
 	whole["pin/remote/add"] = pinRemotely(o, links, whole[""])
 	addressed := member.NewRouter(o.Peers, withoutSearch(blocks, alone), withoutSearch(blocks, whole),
 		o.Logger)
@@ -126,14 +123,10 @@ func New(o Options) (*API, error) {
 	return &API{Clients: checkInput(o, routed)}, nil
 }
 
-// blocksForMembers serves the requests of clusterBlocks.Get. withAcks sets the status of an
-// unreadable block.
-func blocksForMembers(o Options, commands http.Handler) http.Handler {
-	has := func(name string) func(*http.Request) bool {
-		return func(r *http.Request) bool { return option(r, name) }
-	}
-	return withContextIf(o.ForReads, has(cacheOption),
-		withAcks(withPlaceholdersIf(has(placeholderOption), commands)))
+// withColdRules marks the requests that do not fill the cache with cold blocks, or ignore it.
+func withColdRules(next http.Handler) http.Handler {
+	return withContextIf(ipfsblocks.ForBulkReader, readsInBulk,
+		withContextIf(ipfsblocks.FromPlace, verifiesBlocks, next))
 }
 
 // checkInput refuses a client's request with bad options, IDs or addresses before it is routed.
@@ -148,13 +141,14 @@ func checkInput(o Options, next http.Handler) http.Handler {
 type nodes struct {
 	own     *core.IpfsNode // this peer's blocks, the cluster's pins
 	cluster *core.IpfsNode // the blocks of all peers, the cluster's pins
+	outline *core.IpfsNode // like cluster, with placeholders
 	writing *core.IpfsNode // like own; reads the blocks of all peers
 	members *core.IpfsNode // like own, for other members; follows pins through the blocks of all peers
 	listing *core.IpfsNode // like members, but it never fetches a block
 }
 
 func newNodes(o Options, blocks *clusterBlocks, links clusterLinks) nodes {
-	pins := newClusterPinner(o.Pinset, o.Node.DAG)
+	pins := newClusterPinner(o.Pinset, coldDAG{o.Node.DAG, links.cold})
 	reading := newClusterPinner(o.Pinset, links)
 	pins.files = o.Files
 	reading.files = o.Files
@@ -177,7 +171,7 @@ func newNodes(o Options, blocks *clusterBlocks, links clusterLinks) nodes {
 	members.Pinning = reading
 	listing := ipfs.CopyNode(members)
 	listing.DAG = links
-	return nodes{own, cluster, writing, members, listing}
+	return nodes{own, cluster, withPlaceholders(cluster), writing, members, listing}
 }
 
 // commandMux maps commands to handlers. The handler of "" serves all others.
@@ -201,6 +195,17 @@ func byBlocks(own, cluster, writing http.Handler) http.Handler {
 			writing.ServeHTTP(w, r)
 		default:
 			own.ServeHTTP(w, r)
+		}
+	})
+}
+
+// choose passes some requests to one handler, and the others to another.
+func choose(some func(*http.Request) bool, chosen, others http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if some(r) {
+			chosen.ServeHTTP(w, r)
+		} else {
+			others.ServeHTTP(w, r)
 		}
 	})
 }

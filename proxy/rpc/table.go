@@ -13,7 +13,7 @@ type traits struct {
 	reads    bool   // only reads content, so it works on a full peer, and its client may pause
 	walks    bool   // reads the blocks below its arguments in order; see scopeOf
 	bulk     bool   // reads its content once, so cold blocks do not enter the cache
-	links    bool   // needs only the links and sizes of blocks; see usePlaceholders
+	links    bool   // needs only the links and sizes of blocks; see withPlaceholders
 	stores   bool   // stores or fetches content, on another member if this peer is full
 	creates  bool   // stores new blocks, and pins them only with an option
 	keys     bool   // uses the cluster's keys
@@ -79,6 +79,8 @@ func traitsOf(command string) traits {
 		return traits{blocks: allBlocks, items: true}
 	case "pin/verify":
 		return traits{blocks: allBlocks, items: true, links: true}
+	case "provide/once", "routing/provide":
+		return traits{links: true}
 	case "block/stat":
 		return traits{blocks: offlineBlocks, reads: true, links: true}
 	case "block/get", "dag/get", "dag/resolve", "object/diff", "resolve":
@@ -206,12 +208,17 @@ func pinsUpload(r *http.Request) bool {
 
 func onlyReads(r *http.Request) bool { return traitsOf(commandOf(r)).reads }
 
+func walks(r *http.Request) bool { return traitsOf(commandOf(r)).walks }
+
 func readsInBulk(r *http.Request) bool { return traitsOf(commandOf(r)).bulk }
 
 func needsOnlyLinks(r *http.Request) bool { return traitsOf(commandOf(r)).links }
 
 // verifiesBlocks reports whether a request looks for damage, which a cached copy would hide.
-func verifiesBlocks(r *http.Request) bool { return commandOf(r) == "repo/verify" }
+func verifiesBlocks(r *http.Request) bool {
+	command := commandOf(r)
+	return command == "repo/verify" || command == "pin/verify"
+}
 
 // storesUnpinned reports whether a request stores blocks that neither a pin nor the files keep, and
 // may contact the network.

@@ -8,7 +8,7 @@ import (
 // This test fails when a new version of kubo renames commands, or adds some for keys, files or
 // settings. Then update the table.
 func TestTableKnowsKubosCommands(t *testing.T) {
-	const differing = 68
+	const differing = 70
 	found := 0
 	for _, command := range Commands() {
 		is := traitsOf(command)

@@ -27,6 +27,7 @@ func linkCommands(files coldFiles) []string {
 // and ask at most once whether each object exists.
 func (c coldReaders) checkLinkRequests(t *testing.T, files coldFiles) {
 	const ofFile, ofAll = 10, 60 // objects, with a margin for the peers' own requests
+	const absent = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku"
 	type row struct {
 		through  *Peer
 		command  string
@@ -36,6 +37,9 @@ func (c coldReaders) checkLinkRequests(t *testing.T, files coldFiles) {
 	rows := []row{
 		{c.holder, "pin/verify", ofAll, ""},
 		{c.other, "pin/verify", ofAll, ""},
+		{c.holder, "pin/verify peer=" + c.holder.ID, ofAll, ""},
+		{c.holder, "block/rm force=true " + absent, ofFile, ""},
+		{c.holder, "block/rm force=true " + absent + " peer=" + c.holder.ID, ofFile, ""},
 		{c.holder, "pin/ls type=indirect", ofFile, ""},
 		{c.other, "pin/ls type=indirect", ofFile, ""},
 		{c.holder, "refs recursive=true " + files.tiny, ofFile, ""},
@@ -61,6 +65,16 @@ func (c coldReaders) checkLinkRequests(t *testing.T, files coldFiles) {
 		}
 		if r.output != "" && got != r.output || strings.Contains(got, "BadNodes") {
 			t.Errorf("%s, %s: got %s, want %s", r.through.Name, r.command, got, r.output)
+		}
+	}
+}
+
+// checkRootIsWhole runs the one command that needs the content of a leaf and the links of others.
+func (c coldReaders) checkRootIsWhole(t *testing.T, files coldFiles) {
+	for _, p := range []*Peer{c.holder, c.other} {
+		got, err := p.rpcLine("files/stat with-local=true offline=true /ipfs/" + files.oneBlock)
+		if err != nil || !strings.Contains(got, `"Size":1000,`) {
+			t.Errorf("%s: got %s, %v; want the size of the file", p.Name, got, err)
 		}
 	}
 }

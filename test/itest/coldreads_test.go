@@ -159,7 +159,8 @@ const (
 type coldFiles struct {
 	shared, leaf, small, tiny string
 	forVisitors               []string
-	forGet                    string
+	forGet, oneBlock, toLose  string
+	bucket                    *storetest.Store
 	outputs                   map[string]string // of linkCommands, from before shared was cold
 }
 
@@ -184,6 +185,7 @@ func startColdReaders(t *testing.T) (c coldReaders, files coldFiles) {
 	}
 	files.forGet = add(readSize, "cid-version=1")
 	files.small = add(1000, "cid-version=1")
+	files.bucket, files.oneBlock, files.toLose = bucket, add(1000, ""), add(1000, "")
 	for range 4 {
 		files.forVisitors = append(files.forVisitors, add(readSize, "cid-version=1"))
 	}
@@ -208,6 +210,7 @@ func TestColdReaders(t *testing.T) {
 	t.Parallel()
 	c, files := startColdReaders(t)
 	t.Run("links need no leaves", func(t *testing.T) { c.checkLinkRequests(t, files) })
+	t.Run("the root is no placeholder", func(t *testing.T) { c.checkRootIsWhole(t, files) })
 	t.Run("a failed read is no absence", func(t *testing.T) {
 		c.watch.set(0, true)
 		defer c.watch.set(0, false)

@@ -48,7 +48,7 @@ type Index interface {
 	IsLeaf(cid.Cid) bool
 	Keep(multihash.Multihash) (leaf bool, err error)
 	Unconfirmed(multihash.Multihash) bool
-	Stored(multihash.Multihash) (size int, err error)
+	ConfirmedSize(multihash.Multihash) (size int, confirmed bool)
 }
 
 // Reads serves the readers of one node. Any goroutine may use it. Its nil value has no cold blocks
@@ -78,9 +78,9 @@ func (r *Reads) IsCold(c cid.Cid) bool {
 }
 
 // IsColdLeaf reports whether a block is cold and has no links, so that a walk need not read it.
-func (r *Reads) IsColdLeaf(c cid.Cid) bool {
-	return r.IsCold(c) && (c.Type() == cid.Raw || r.index.IsLeaf(c))
-}
+func (r *Reads) IsColdLeaf(c cid.Cid) bool { return r.IsCold(c) && r.isLeaf(c) }
+
+func (r *Reads) isLeaf(c cid.Cid) bool { return c.Type() == cid.Raw || r.index.IsLeaf(c) }
 
 // IsUnconfirmed reports whether a block is cold, and a write may not rely on its object. It asks
 // the place at most once a minute for each object.

@@ -39,12 +39,7 @@ func (s *allCold) Put(context.Context, block.Block) error   { s.puts++; return n
 
 func (s *allCold) Get(context.Context, cid.Cid) (block.Block, error) { return nil, s.failure }
 
-func (s *allCold) Stored(multihash.Multihash) (int, error) {
-	if s.gone {
-		return 0, packs.ErrNotFound
-	}
-	return s.size, nil
-}
+func (s *allCold) ConfirmedSize(multihash.Multihash) (int, bool) { return s.size, !s.gone }
 
 func numbered(i int) cid.Cid { return block.NewBlock([]byte(strconv.Itoa(i))).Cid() }
 

@@ -1,7 +1,6 @@
 package coldread
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -14,40 +13,44 @@ import (
 // placeholder has the CID and the size of a leaf, and decodes without links. Its bytes are wrong.
 type placeholder struct{ block.Block }
 
-// newPlaceholder returns nil if the codec of c has no placeholder of this size.
-func newPlaceholder(c cid.Cid, size int) block.Block {
-	// Not zeros, which a file may have after a power cut, and AsPlaceholder would then accept.
-	data := bytes.Repeat([]byte{'?'}, size)
-	if c.Type() != cid.Raw && (c.Type() != cid.DagProtobuf || !frameAsData(data)) {
-		return nil
+// Placeholder returns the placeholder of a leaf, whose size comes from LeafSize on some member.
+func Placeholder(c cid.Cid, size int) (block.Block, error) {
+	header, ok := leafHeader(c, size)
+	if !ok {
+		return nil, fmt.Errorf("block %s cannot be a leaf of %d bytes", c, size)
 	}
+	data := make([]byte, size)
+	copy(data, header)
 	b, err := block.NewBlockWithCid(data, c)
-	if err != nil {
-		return nil
-	}
-	return placeholder{b}
+	return placeholder{b}, err
 }
 
-// frameAsData overwrites the beginning of node, so that it is dag-pb with only the field Data.
-func frameAsData(node []byte) (ok bool) {
+// leafHeader returns the beginning of a leaf of this size, which any bytes may follow. For dag-pb
+// it opens the field Data.
+func leafHeader(c cid.Cid, size int) (header []byte, ok bool) {
 	const dataField = 0x0a
-	for headerSize := 2; headerSize <= min(len(node), 1+binary.MaxVarintLen32); headerSize++ {
-		header := binary.AppendUvarint([]byte{dataField}, uint64(len(node)-headerSize))
-		if len(header) == headerSize {
-			copy(node, header)
-			return true
+	if c.Type() != cid.DagProtobuf {
+		return nil, c.Type() == cid.Raw
+	}
+	for length := 2; length <= min(size, 1+binary.MaxVarintLen32); length++ {
+		header = binary.AppendUvarint([]byte{dataField}, uint64(size-length))
+		if len(header) == length {
+			return header, true
 		}
 	}
-	return false
+	return nil, false
 }
 
-// AsPlaceholder returns the placeholder that another member has sent as data, or nil if data is
-// something else.
-func AsPlaceholder(c cid.Cid, data []byte) block.Block {
-	if b := newPlaceholder(c, len(data)); b != nil && bytes.Equal(b.RawData(), data) {
-		return b
+// LeafSize returns the size of a cold leaf for its placeholder, if its object is in the place. It
+// asks the place at most once a minute for each object.
+func (r *Reads) LeafSize(c cid.Cid) (size int, ok bool) {
+	if !r.Enabled() || !r.isLeaf(c) {
+		return 0, false
 	}
-	return nil
+	if size, ok = r.index.ConfirmedSize(c.Hash()); ok {
+		_, ok = leafHeader(c, size)
+	}
+	return size, ok
 }
 
 // Placeholders returns a blockstore for readers that need only the links and sizes of blocks. It
@@ -64,12 +67,8 @@ type placeholderStore struct {
 
 // Get implements blockstore.Blockstore.
 func (s placeholderStore) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
-	if s.reads.IsColdLeaf(c) {
-		if size, err := s.reads.index.Stored(c.Hash()); err == nil {
-			if b := newPlaceholder(c, size); b != nil {
-				return b, nil
-			}
-		}
+	if size, ok := s.reads.LeafSize(c); ok {
+		return Placeholder(c, size)
 	}
 	return s.Blockstore.Get(ctx, c)
 }

@@ -31,13 +31,9 @@ func TestAPlaceholderHasTheSizeOfItsLeaf(t *testing.T) {
 			if node.Cid() != c || len(node.RawData()) != size || len(node.Links()) > 0 {
 				t.Errorf("%s of %d bytes: got %s of %d", c, size, node.Cid(), len(node.RawData()))
 			}
-			if AsPlaceholder(c, make([]byte, size)) != nil {
-				t.Errorf("%s: zeros count as a placeholder", c)
-			}
-			sent := AsPlaceholder(c, b.RawData())
-			if sent == nil || store.Put(t.Context(), sent) == nil ||
+			if store.Put(t.Context(), b) == nil ||
 				store.PutMany(t.Context(), []block.Block{leaf, b}) == nil || below.puts > 0 {
-				t.Errorf("%s: the placeholder is not recognized, or was stored", c)
+				t.Errorf("%s: the placeholder was stored", c)
 			}
 		}
 	}

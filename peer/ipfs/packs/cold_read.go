@@ -68,14 +68,29 @@ func (s *Store) ColdSize(hash multihash.Multihash) (size int, cold bool) {
 // Unconfirmed reports whether a block is cold, and a write may not rely on its object. A copy in
 // the cache changes nothing about that.
 func (s *Store) Unconfirmed(hash multihash.Multihash) bool {
-	if s.cold.sum().cold == 0 {
-		return false
-	}
-	if at, err := s.find(hash); err != nil || !s.cold.entryAt(at).state.isCold() {
+	if !s.isInColdPack(hash) {
 		return false
 	}
 	_, err := s.Stored(hash)
 	return err != nil
+}
+
+// ConfirmedSize returns the size of a cold block whose object is in the place, also if the cache
+// has a copy.
+func (s *Store) ConfirmedSize(hash multihash.Multihash) (size int, confirmed bool) {
+	if !s.isInColdPack(hash) {
+		return 0, false
+	}
+	size, err := s.Stored(hash)
+	return size, err == nil
+}
+
+func (s *Store) isInColdPack(hash multihash.Multihash) bool {
+	if s.cold.sum().cold == 0 {
+		return false
+	}
+	at, err := s.find(hash)
+	return err == nil && s.cold.entryAt(at).state.isCold()
 }
 
 // Hint begins to fetch those blocks that are cold, for reads that will follow soon. It does not
