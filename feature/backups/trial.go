@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -12,13 +13,20 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/trial"
 	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // checkBeforeFinish makes the checks of a restore before its job starts, while the upgrade is not
 // finished. A member of the previous release might run the job, and would neither begin a trial nor
-// protect private buckets.
+// protect private buckets. It would also drop s3.bucket_in_host from any job.
 func (b *Backups) checkBeforeFinish(ctx context.Context, j job) error {
-	if j.Kind != api.JobRestore || capability.Finished(ctx, b.state, capability.Release09) {
+	switch {
+	case capability.Finished(ctx, b.state, capability.Release09):
+		return nil
+	case j.Where.S3.BucketInHost:
+		return fault.Errorf(http.StatusConflict, "s3.bucket_in_host: peers of the previous release "+
+			"would ignore it; run \"underlay upgrade finish\" first")
+	case j.Kind != api.JobRestore:
 		return nil
 	}
 	j.DryRun = true

@@ -86,6 +86,11 @@ func TestTrialInANewCluster(t *testing.T) {
 	reopenUpgrade(p)
 	b := &Backups{peer: p, state: state,
 		o: Options{Settings: func() Settings { return Settings{To: "/backups", Every: time.Hour} }}}
+	inHost := job{jobRequest: jobRequest{Kind: api.JobCheck}}
+	inHost.Where.S3.BucketInHost = true
+	if err := b.checkBeforeFinish(ctx, inHost); !strings.Contains(fmt.Sprint(err), "upgrade finish") {
+		t.Errorf("a job with the bucket in the host name, before the finish: %v", err)
+	}
 	request := peertest.Backup(t, original)
 	for _, request.DryRun = range []bool{true, false} {
 		done, err := p.Restore(ctx, request)
@@ -94,6 +99,7 @@ func TestTrialInANewCluster(t *testing.T) {
 			t.Errorf("dry run %t: %+v, %v; finished %t, due %t", request.DryRun, done, err, finished, due)
 		}
 	}
+	testkit.Must(t, b.checkBeforeFinish(ctx, inHost))
 	request.Force, request.TakeOver = false, true
 	if _, err := p.Restore(ctx, request); !strings.Contains(fmt.Sprint(err), "underlay take-over") {
 		t.Errorf("a second restore, to take over: %v", err)
