@@ -15,7 +15,7 @@ import (
 // That work belongs to coldTier, see tier.go. The files cold*.go have the local store's side of it.
 // This one has the exported methods, cold_open.go the start, and cold_read.go the reads. The others
 // implement localStore: cold_local.go keeps the records, cold_upload.go reads full packs, and
-// cold_move.go brings blocks back to the disk.
+// cold_move.go brings blocks back to the disk. cold_damage.go marks and rescues damaged blocks.
 
 // RetiredRounds is the number of hourly rounds for which the place keeps an empty pack. That is
 // eight days, because snapshots of disks last seven.
@@ -101,7 +101,7 @@ func (s *Store) ListCold(ctx context.Context) error {
 }
 
 // VerifyCold adds to Verify what only a place has: it lists the packs, tries damaged blocks again,
-// and reads all cold packs of a bucket. It calls report after each pack.
+// and reads all objects of a bucket, also those of local packs. It calls report after each pack.
 func (s *Store) VerifyCold(ctx context.Context, report func(Progress)) error {
 	if err := s.ListCold(ctx); err != nil || s.cold == nil {
 		return err

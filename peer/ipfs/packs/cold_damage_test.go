@@ -18,7 +18,7 @@ import (
 func TestBlocksThatStayDamagedDoNotBlockOthers(t *testing.T) {
 	d := withBucket(t)
 	d.fullAt = 64 << 10
-	all := blocks(t, 1, slices.Repeat([]int{20}, rescuesPerRound+1)...)
+	all := blocks(t, 1, slices.Repeat([]int{20}, recheckBatch+1)...)
 	put(t, d.Store, Kept, slices.Concat(all, blocks(t, 2, int(d.fullAt)))...)
 	endPack(t, d.Store)
 	d.chill()
@@ -29,8 +29,14 @@ func TestBlocksThatStayDamagedDoNotBlockOthers(t *testing.T) {
 	last := slices.MaxFunc(all, func(a, b Block) int { return bytes.Compare(a.Hash, b.Hash) })
 	mended := make([]byte, len(content))
 	copy(mended[bytes.Index(content, last.Data):], last.Data)
+	for range newTries {
+		testkit.Must(t, d.cold.recheck(t.Context()))
+	}
+	d.cold.rechecks.latest = packEntry{} // as after a restart
 	d.bucket.Put(key, mended)
-	d.rounds(2)
+	for range len(all) + 1 { // the large block is damaged too
+		testkit.Must(t, d.cold.recheck(t.Context()))
+	}
 	want(t, d.Store, all, 1, "after one block was restored")
 }
 
@@ -77,7 +83,7 @@ func TestDamageNeedsTwoWrongAnswers(t *testing.T) {
 		t.Errorf("verify has found %d damaged blocks", missing)
 	}
 	d.bucket.Put(key, content)
-	d.rounds(1)
+	testkit.Must(t, d.cold.recheck(t.Context()))
 	want(t, d.Store, all, len(all), "after the object was restored")
 }
 

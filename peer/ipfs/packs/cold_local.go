@@ -93,6 +93,10 @@ func (s *Store) noteColdLoss(l coldLoss) {
 	if l.absent > 0 {
 		s.reportDamage(s.opts.Cold.Place.String(), fmt.Errorf("%d cold packs are missing", l.absent))
 	}
+	if l.discarded != "" {
+		s.reportDamage(l.discarded, errDamaged, "replaced", true)
+		s.counts.repaired.Add(1)
+	}
 	if l.absent+l.back > 0 {
 		s.NoteLoss() // also so that the lookups that have failed are repeated
 	}

@@ -37,6 +37,7 @@ type placeModel struct {
 	snapshots []*modelDisk // of the original; they are not open
 	hour      int
 	outage    atomic.Bool
+	fault     atomic.Int32 // a proxyFault
 	losses    []string
 }
 
@@ -49,12 +50,13 @@ type modelDisk struct {
 	steps  int        // until the next crash
 	image  *modelDisk // what the crash has left
 	outage *atomic.Bool
+	fault  *atomic.Int32
 }
 
 // RoundTrip keeps a crashed process from the bucket.
 func (d *modelDisk) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !d.dead.Load() && !d.outage.Load() {
-		return d.bucket.Client().Transport.RoundTrip(r)
+		return throughProxy(d.bucket, d.fault.Load(), r)
 	}
 	refusal := httptest.NewRecorder()
 	storetest.Refusal{Status: http.StatusForbidden, Code: "AccessDenied"}.Write(refusal)
@@ -62,8 +64,9 @@ func (d *modelDisk) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // TestModelOfThePlace writes, collects, uploads and deletes at random, with outages, power cuts
-// between any two steps, restored disks, and running copies of a disk. No disk may lose a block,
-// and no object may stay that none needs. UNDERLAY_SEED replays a run.
+// between any two steps, restored disks, running copies of a disk, a proxy that answers wrongly,
+// and damaged objects. No disk may lose a block, and no object may stay that none needs.
+// UNDERLAY_SEED replays a run.
 func TestModelOfThePlace(t *testing.T) {
 	seed := testkit.Seed(t)
 	for run := range uint64(testkit.Scaled(2, 300)) {
@@ -110,18 +113,31 @@ func runPlaceModel(t testing.TB, seed uint64, rules placeRules) *placeModel {
 	for ; m.hour < 8*modelDelay && len(m.losses) == 0; m.hour++ {
 		m.outage.Store(m.random.IntN(12) == 0)
 		m.strike()
+		fault := noFault
+		if m.random.IntN(5) == 0 {
+			fault = 1 + m.random.Int32N(proxyFaults-1)
+		}
+		m.fault.Store(fault)
 		for i := range m.disks {
 			m.work(i)
 		}
-		if m.outage.Store(false); m.hour%3 == 0 {
+		m.fault.Store(noFault)
+		m.outage.Store(false)
+		for _, d := range m.disks {
+			m.heal(d)
+		}
+		if m.hour%3 == 0 || fault != noFault {
 			m.check("in the course of time", m.disks...)
+		}
+		if m.random.IntN(12) == 0 && len(m.losses) == 0 {
+			m.damageAndAddAgain(m.disks[0])
 		}
 	}
 	return m
 }
 
 func (m *placeModel) start(d *modelDisk) *modelDisk {
-	d.outage, d.steps = &m.outage, 1+m.random.IntN(150)
+	d.outage, d.fault, d.steps = &m.outage, &m.fault, 1+m.random.IntN(150)
 	d.place.Client = &http.Client{Transport: d}
 	d.free.Store(testPack)
 	d.start()
@@ -203,6 +219,9 @@ func (m *placeModel) work(i int) {
 	if d.cold.currentHealth().renewed {
 		_ = errors.Join(d.repeat(d.uploadNext), d.repeat(d.coolNext), d.Merge(ctx))
 	}
+	if m.fault.Load() != noFault {
+		m.readWrongly(d)
+	}
 	m.round(d, true)
 	for d.image != nil {
 		m.stop(d)
@@ -260,6 +279,7 @@ func (m *placeModel) checkLeaks() {
 		m.collect(d)
 		d.chill()
 	}
+	d.verifyAll()
 	if m.check("at the end", d); len(m.losses) > 0 {
 		m.t.Error(m.losses[0])
 	}

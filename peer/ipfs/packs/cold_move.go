@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/multiformats/go-multihash"
 )
 
 // errUploaded tells a put to store a block again whose current copy is in an uploaded pack.
@@ -21,7 +19,8 @@ func (s *Store) putUploaded(class Class, block Block, at location, e tierEntry) 
 	if err := s.touch(class, block.Hash, at); err != nil {
 		return err
 	}
-	if e.state.isCold() && !mayHaveLinks(block.Codec, block.Data) && s.cold.confirm(e.object) {
+	if e.state.isCold() && !mayHaveLinks(block.Codec, block.Data) &&
+		s.cold.mayRelyOn(e.object, packEntry{block.Hash, at}) {
 		return nil
 	}
 	return errUploaded
@@ -37,58 +36,6 @@ func (s *Store) storeAgain(blocks []blockCopy) error {
 		return err
 	}
 	return s.syncIndex()
-}
-
-// rescue replaces a damaged local copy from the place. It reports whether the block has another
-// copy now.
-func (s *Store) rescue(f packEntry) bool {
-	if state := s.cold.entryAt(f.at).state; state != packUploaded || f.at.damaged {
-		return state.isCold()
-	}
-	if ok, _ := s.replaceFromObject(s.cold.lifetime(), f); !ok { // a round tries again
-		return false
-	}
-	s.reportDamage(s.path(f.at.pack, Kept), errDamaged, "replaced", true)
-	return true
-}
-
-// replaceFromObject stores a block again from its object, and reports whether that has it intact.
-func (s *Store) replaceFromObject(ctx context.Context, f packEntry) (bool, error) {
-	data, intact, err := s.cold.readIntact(ctx, f.at)
-	if !intact {
-		return false, err
-	}
-	if err := s.moveSafely([]blockCopy{{f, data}}); err != nil {
-		return false, err
-	}
-	s.counts.repaired.Add(1)
-	return true, nil
-}
-
-// rescueDamaged tries up to limit damaged blocks once more in their objects. An operator may have
-// restored those, and no member may have another copy. It begins after a hash, and returns the one
-// for the next call. nil is the beginning.
-func (s *Store) rescueDamaged(ctx context.Context, after multihash.Multihash,
-	limit int) (next multihash.Multihash, err error) {
-	missing, err := s.Missing(after, limit)
-	if err != nil {
-		return after, err
-	}
-	if len(missing) == limit {
-		next = missing[len(missing)-1].Hash
-	}
-	return next, eachObject(ctx, missing, func(m MissingBlock) error {
-		at, err := s.find(m.Hash)
-		if err == nil && at.damaged {
-			if _, err := s.replaceFromObject(ctx, packEntry{m.Hash, at}); err != nil {
-				return cannotRead(ctx, err)
-			}
-		}
-		if errors.Is(err, ErrNotFound) {
-			return nil
-		}
-		return err
-	})
 }
 
 // blockCopy is a stored copy of a block, with its content.

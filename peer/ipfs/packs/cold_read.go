@@ -71,8 +71,12 @@ func (s *Store) Unconfirmed(hash multihash.Multihash) bool {
 	if !s.isInColdPack(hash) {
 		return false
 	}
-	_, err := s.Stored(hash)
-	return err != nil
+	if _, err := s.Stored(hash); err != nil {
+		return true
+	}
+	at, err := s.find(hash)
+	e := s.cold.entryAt(at)
+	return err != nil || e.state.isCold() && !s.cold.mayRelyOn(e.object, packEntry{hash, at})
 }
 
 // ConfirmedSize returns the size of a cold block whose object is in the place, also if the cache

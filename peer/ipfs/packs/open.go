@@ -40,6 +40,9 @@ func (s *Store) open() error {
 	if err == nil {
 		err = s.loadVerified()
 	}
+	if err == nil {
+		err = s.cold.loadSuspicion()
+	}
 	if err != nil {
 		return errors.Join(err, s.index.db.Close())
 	}

@@ -64,6 +64,11 @@ func (s *Store) put(ctx context.Context, admit bool, class Class, blocks []Block
 	if err != nil {
 		return err
 	}
+	if class == Kept && s.cold.isSuspect() { // putExisting reads the cold ones
+		for i := range here {
+			s.Hint(blocks[i].Hash)
+		}
+	}
 	var again []blockCopy
 	for i, at := range here {
 		err := s.putExisting(class, blocks[i], sums[i], at)
@@ -106,7 +111,8 @@ func (s *Store) hasAll(class Class, blocks []Block) bool {
 		if err != nil || s.isLost(at) || at.class > class || s.touch(class, b.Hash, at) != nil {
 			return false
 		}
-		if e := s.cold.entryAt(at); e.state.isCold() && class == Kept && !s.cold.confirm(e.object) {
+		e := s.cold.entryAt(at)
+		if e.state.isCold() && class == Kept && !s.cold.mayRelyOn(e.object, packEntry{b.Hash, at}) {
 			return false
 		}
 	}

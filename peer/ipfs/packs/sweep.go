@@ -212,7 +212,8 @@ func (s *Store) lastToSweep(u GarbageSize, bytes int64) (last uint32) {
 	return last
 }
 
-// ForgetMissing forgets the damaged and lost blocks that are garbage.
+// ForgetMissing forgets the damaged and lost blocks that are garbage. It spares those that
+// the place may only just have sent wrongly.
 func (s *Store) ForgetMissing(g Garbage) error {
 	all, err := s.Missing(nil, math.MaxInt)
 	if err != nil {
@@ -220,7 +221,7 @@ func (s *Store) ForgetMissing(g Garbage) error {
 	}
 	var unneeded []multihash.Multihash
 	for _, m := range all {
-		if !g.Spared(m.Hash) {
+		if !g.Spared(m.Hash) && !s.cold.mayReturn(m.Hash) {
 			unneeded = append(unneeded, m.Hash)
 		}
 	}

@@ -19,7 +19,8 @@ import (
 // pack, tier_health.go those of the place, and tier_records.go their stored form. tier_serve.go has
 // the loops: tier_upload.go uploads, tier_cool.go deletes local files, tier_doubt.go compares the
 // place with the disk, tier_takein.go adopts unknown objects, tier_verify.go reads the place, and
-// tier_delete.go frees it. tier_read.go reads blocks.
+// tier_delete.go frees it. tier_read.go reads blocks. After damage, tier_suspect.go makes writes
+// wary, and tier_recheck.go asks for the lost blocks again.
 
 // coldTier keeps full packs in a place. It owns their objects and their states, and sends all
 // requests. The local store owns the files and the index.
@@ -56,8 +57,10 @@ type coldTier struct {
 	reads, cacheHits, revivals atomic.Int64
 	deleting, deleted          atomic.Int64 // local files; one leaves deleting after deleted has it
 	waiting                    atomic.Int64 // writers that wait for the next deleted file
+	returns                    atomic.Int64 // see ColdStatus.Returns
 
-	lastRescue multihash.Multihash // where rescueSome continues; only the loop of rounds uses it
+	suspicion suspicion
+	rechecks  rechecks
 }
 
 // localStore is all that the tier may ask of the local store. Store implements it, and documents
@@ -65,6 +68,7 @@ type coldTier struct {
 type localStore interface {
 	localFiles
 	localBlocks
+	localDamage
 	localIndex
 }
 
@@ -82,14 +86,19 @@ type localBlocks interface {
 	keepLinksLocal(listed []packEntry) error
 	moveSafely(blocks []blockCopy) error
 	takeInBlocks(number uint32, listed []packEntry) (revived bool, err error)
-	rescueDamaged(ctx context.Context, after multihash.Multihash,
-		limit int) (next multihash.Multihash, err error)
+}
+
+// localDamage keeps the marks of damaged blocks.
+type localDamage interface {
+	markCopyDamaged(hash multihash.Multihash, at location, file string,
+		cause error) (moved bool, err error)
+	damagedCopies(after multihash.Multihash,
+		limit int) (damaged []packEntry, next multihash.Multihash, err error)
+	rescueBlock(context.Context, multihash.Multihash) (recheckResult, error)
 }
 
 // localIndex records losses, and the progress of the tier.
 type localIndex interface {
-	markCopyDamaged(hash multihash.Multihash, at location, file string,
-		cause error) (moved bool, err error)
 	noteColdLoss(coldLoss)
 	syncIndex() error
 	readRecord(key byte, into any) error
@@ -115,6 +124,8 @@ type lockedStore interface {
 type coldLoss struct {
 	doubted      bool // cold blocks have ceased to count as copies
 	absent, back int  // packs with live blocks that have become absent, and that have returned
+	// discarded names a damaged object whose pack is uploaded again.
+	discarded string
 }
 
 // openTier returns the tier of the store in o.Dir, without any pack. It sends no request.

@@ -43,7 +43,14 @@ func (c *coldTier) cool(ctx context.Context, number uint32) error {
 	if err != nil || o == nil {
 		return err
 	}
-	if err := c.readBack(ctx, o, listed); err != nil {
+	err = c.readBack(ctx, number, o, listed)
+	if err == nil && c.isSuspect() {
+		_, err = c.downloadCurrent(ctx, number)
+	}
+	if c.packs.get(number).object != o { // it was damaged, and the pack is uploaded again
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	if err := c.local.keepLinksLocal(listed); err != nil {
@@ -55,14 +62,16 @@ func (c *coldTier) cool(ctx context.Context, number uint32) error {
 }
 
 // readBack reads the last block of an object, which shows that it is whole and readable.
-func (c *coldTier) readBack(ctx context.Context, o *object, listed []packEntry) error {
-	last := location{length: uint32(len(header)), sum: checksum([]byte(header))}
+func (c *coldTier) readBack(ctx context.Context, number uint32, o *object,
+	listed []packEntry) error {
+	last := packEntry{at: location{pack: number, length: uint32(len(header)),
+		sum: checksum([]byte(header))}}
 	for _, f := range listed {
 		if f.at.length > 0 {
-			last = f.at
+			last = f
 		}
 	}
-	data, announced, err := c.store.ReadNow(ctx, o.rangeOf(last))
+	data, announced, err := c.store.ReadNow(ctx, o.rangeOf(last.at))
 	if err != nil {
 		c.listIfChanged(err)
 		return err
@@ -72,9 +81,9 @@ func (c *coldTier) readBack(ctx context.Context, o *object, listed []packEntry) 
 		return err
 	case expires:
 		return errExpires
-	case checksum(data) != last.sum:
-		return errors.Join(fmt.Errorf("%s differs from the pack", c.store.Describe(o.name)),
-			c.forgetObjects(func(e tierEntry) bool { return e.object == o && e.state == packUploaded }))
+	case checksum(data) != last.at.sum:
+		_, err := c.readObject(ctx, o, last)
+		return err
 	}
 	o.noteSeen()
 	return nil

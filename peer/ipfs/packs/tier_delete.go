@@ -110,7 +110,14 @@ func (c *coldTier) doom(ctx context.Context, number uint32,
 	}
 	c.step()
 	// Only a rebuild of the index can have revived a block meanwhile, and that ends the retirement.
-	err = c.forgetObject(number, due, func(o *object, list string) error {
+	return c.doomObject(number, due)
+}
+
+// doomObject forgets the object of a pack that still matches, and returns its name, or "". The
+// object will be deleted, and no listing takes it in meanwhile.
+func (c *coldTier) doomObject(number uint32,
+	matches func(tierEntry) bool) (name string, err error) {
+	err = c.forgetObject(number, matches, func(o *object, list string) error {
 		name = o.name
 		if err := os.Rename(list, c.doomedPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -119,6 +126,19 @@ func (c *coldTier) doom(ctx context.Context, number uint32,
 		return nil
 	})
 	return name, err
+}
+
+// discardObject dooms a damaged object if its pack has a file, which is then uploaded again. That
+// needs no delay: the earlier snapshots of this disk have the file too.
+func (c *coldTier) discardObject(number uint32, o *object) error {
+	name, err := c.doomObject(number, func(e tierEntry) bool {
+		return e.object == o && e.state == packUploaded
+	})
+	if name != "" && err == nil {
+		c.local.noteColdLoss(coldLoss{discarded: c.store.Describe(name)})
+		c.wake()
+	}
+	return err
 }
 
 func (c *coldTier) doomedPath(name string) string {

@@ -1,11 +1,14 @@
 package packs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -98,7 +101,7 @@ func (c *coldTier) probe(ctx context.Context) error {
 }
 
 // readAny reads and compares the header of some object. A store without one lists its tokens.
-func (c *coldTier) readAny(ctx context.Context) error {
+func (c *coldTier) readAny(ctx context.Context) (err error) {
 	const maxTries = 3 // one damaged object is no outage
 	some := c.packs.someLiveObjects(maxTries)
 	if len(some) == 0 {
@@ -108,13 +111,11 @@ func (c *coldTier) readAny(ctx context.Context) error {
 		return nil
 	}
 	for _, o := range some {
-		data, _, err := c.store.ReadNow(ctx, o.rangeOf(location{length: uint32(len(header))}))
-		if err != nil || string(data) == header {
-			return err
+		if err = c.readHeader(ctx, o); !errors.Is(err, errWrongBytes) {
+			break
 		}
 	}
-	return fmt.Errorf("the place returns wrong bytes, as for %s; check it, and any proxy before it",
-		c.store.Describe(some[0].name))
+	return err
 }
 
 // lockListing waits until no listing and no deletion runs.
@@ -135,6 +136,9 @@ func (c *coldTier) list(ctx context.Context) error {
 	c.setHealth(func(h *placeHealth) { h.listingDue = false })
 	began, known := time.Now(), c.packs.matching(func(tierEntry) bool { return true })
 	listing, err := c.store.Packs(ctx)
+	if err == nil {
+		err = c.confirmGaps(ctx, known, listing.Objects)
+	}
 	archived := 0
 	if err == nil {
 		archived, err = c.judge(known, listing.Objects)
@@ -147,6 +151,31 @@ func (c *coldTier) list(ctx context.Context) error {
 	c.noteFailure(ctx, takingIn, c.takeInUnknown(ctx, listing.Objects))
 	c.setHealth(func(h *placeHealth) { h.listed = began })
 	return ctx.Err()
+}
+
+// confirmGaps asks for a few objects that a listing has missed. If one exists, the listing is
+// wrong, and proves no loss.
+func (c *coldTier) confirmGaps(ctx context.Context, known []tierEntry,
+	listed map[string]folder.File) error {
+	const asked = 4
+	gaps := slices.DeleteFunc(slices.Clone(known), func(e tierEntry) bool {
+		file, found := listed[e.object.name]
+		return found && file.Size == e.object.size
+	})
+	rand.Shuffle(len(gaps), func(i, j int) { gaps[i], gaps[j] = gaps[j], gaps[i] })
+	// The gaps that are known already come last.
+	slices.SortStableFunc(gaps, func(a, b tierEntry) int { return cmp.Compare(a.state, b.state) })
+	for _, e := range gaps[:min(asked, len(gaps))] {
+		exists, err := c.exists(ctx, e.object)
+		if err != nil {
+			return err
+		}
+		if exists {
+			return fmt.Errorf("the listing of the place misses %s, which exists; check any proxy before it",
+				c.store.Describe(e.object.name))
+		}
+	}
+	return nil
 }
 
 // noteArchived records how many needed packs are archived. Any is a reason for doubt.
@@ -164,6 +193,7 @@ type verdict struct {
 	archived int              // needed cold packs that are archived
 	changed  []uint32         // packs that have become absent, or have returned
 	missing  map[*object]bool // missing objects that no block needs
+	damaged  []*object        // objects with live blocks that have gone, or have returned
 }
 
 // judge compares the packs that were uploaded before a listing with it. It returns how many needed
@@ -181,7 +211,13 @@ func (c *coldTier) judge(known []tierEntry, listed map[string]folder.File) (int,
 	if v.absent > 0 {
 		c.noteRevival() // only a collection tells which of their blocks nobody misses
 	}
+	for _, o := range v.damaged {
+		c.noteDamage(o)
+	}
 	c.local.noteColdLoss(v.coldLoss)
+	if v.back > 0 {
+		c.returns.Add(1)
+	}
 	if err != nil || len(v.missing) == 0 {
 		return v.archived, err
 	}
@@ -199,6 +235,9 @@ func (c *coldTier) judgePack(e tierEntry, listed map[string]folder.File, v *verd
 	if !found && !needed {
 		v.missing[e.object] = true
 	}
+	if e.live > 0 && found == (e.state == packAbsent) {
+		v.damaged = append(v.damaged, e.object)
+	}
 	if found && needed && file.Archived {
 		v.archived++
 	}
@@ -208,6 +247,7 @@ func (c *coldTier) judgePack(e tierEntry, listed map[string]folder.File, v *verd
 		v.changed = append(v.changed, e.number)
 		if needed {
 			v.absent++
+			c.rechecks.noteLoss(packEntry{at: location{pack: e.number}})
 		}
 	case e.state == packAbsent && found:
 		c.packs.become(e.number, packCold)

@@ -111,6 +111,12 @@ func (e *tierEntry) become(to packState) {
 // isNeededCold reports whether the place has the only copy of some blocks of the pack.
 func (e tierEntry) isNeededCold() bool { return e.state == packCold && e.live > 0 }
 
+// hasLiveObject reports whether the place should have live blocks of the pack, with or without a
+// local file.
+func (e tierEntry) hasLiveObject() bool {
+	return (e.state == packUploaded || e.state == packCold) && e.live > 0
+}
+
 // isEmptyCold reports whether the pack has no file, and the index has no block in it.
 func (e tierEntry) isEmptyCold() bool { return e.state.isCold() && e.live <= 0 }
 
@@ -236,7 +242,7 @@ func (t *packTable) someLiveObjects(limit int) (some []*object) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, e := range t.entries {
-		if e.state.hasObject() && e.state != packAbsent && e.live > 0 {
+		if e.hasLiveObject() {
 			some = append(some, e.object)
 		}
 		if len(some) == limit {

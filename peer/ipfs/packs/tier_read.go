@@ -1,6 +1,7 @@
 package packs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/folder"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )
 
@@ -48,33 +48,74 @@ func (o *object) rangeOf(at location) cold.Range {
 	return cold.Range{Name: o.name, Offset: at.offset, Length: at.length}
 }
 
-// readObject reads a block from the place. If two requests return wrong bytes, it marks the block
-// as damaged, and returns ErrNotFound.
+// readObject reads a block from the place. If the object is damaged there, it returns ErrNotFound.
+// That takes two wrong answers, and a right one between them.
 func (c *coldTier) readObject(ctx context.Context, o *object, f packEntry) ([]byte, error) {
 	if h := c.currentHealth(); h.state == placeDown { // the reader can ask another member at once
 		return nil, cannotRead(ctx, h.probeFailure)
 	}
 	data, err := c.store.Read(ctx, o.rangeOf(f.at))
 	if err == nil && checksum(data) != f.at.sum {
-		data, _, err = c.store.ReadNow(ctx, o.rangeOf(f.at))
+		if err = c.checkAnswers(ctx, o); err == nil {
+			data, _, err = c.store.ReadNow(ctx, o.rangeOf(f.at))
+		}
 	}
 	if err != nil {
 		if c.listIfChanged(err); ctx.Err() == nil {
-			syncs.Notify(c.probeNow) // until an outage is known, each read waits for its deadline
+			c.probeSoon() // until an outage is known, each read waits for its deadline
 		}
 		return nil, cannotRead(ctx, err)
 	}
 	if checksum(data) != f.at.sum {
-		_, err := c.local.markCopyDamaged(f.hash, f.at, c.store.Describe(o.name), errDamaged)
-		if err != nil {
-			return nil, err
-		}
-		return nil, ErrNotFound
+		return nil, cmp.Or(c.handleDamage(o, f), ErrNotFound)
 	}
 	if len(data) > 0 {
 		o.noteSeen()
 	}
 	return data, nil
+}
+
+// errWrongBytes reports an answer that is not the content of an object.
+var errWrongBytes = errors.New("the place sends wrong bytes; check any proxy before it, or " +
+	"delete the object if it is damaged")
+
+// checkAnswers returns nil unless the place sends wrong bytes for everything. It reads the header
+// of an object, and that of another if the first is wrong. A single object cannot tell.
+func (c *coldTier) checkAnswers(ctx context.Context, o *object) error {
+	err := c.readHeader(ctx, o)
+	if !errors.Is(err, errWrongBytes) {
+		return err
+	}
+	for _, other := range c.packs.someLiveObjects(2) {
+		if other != o {
+			return c.readHeader(ctx, other)
+		}
+	}
+	return nil
+}
+
+// readHeader reads the first bytes of an object, which are the same in all packs.
+func (c *coldTier) readHeader(ctx context.Context, o *object) error {
+	data, _, err := c.store.ReadNow(ctx, o.rangeOf(location{length: uint32(len(header))}))
+	if err == nil && string(data) != header {
+		return fmt.Errorf("read %s: %w", c.store.Describe(o.name), errWrongBytes)
+	}
+	return err
+}
+
+// handleDamage handles a damaged block in an object. A pack that has its file is uploaded again. In
+// a cold one the block is marked.
+func (c *coldTier) handleDamage(o *object, f packEntry) error {
+	c.noteDamage(o)
+	if err := c.discardObject(f.at.pack, o); err != nil {
+		return err
+	}
+	if e := c.packs.get(f.at.pack); e.object != o || !e.state.isCold() {
+		return nil
+	}
+	c.recheckLater(f)
+	_, err := c.local.markCopyDamaged(f.hash, f.at, c.store.Describe(o.name), errDamaged)
+	return err
 }
 
 // cannotRead returns the error for a failed request. It keeps only the text of the cause, which a
@@ -94,9 +135,13 @@ func isChanged(err error) bool {
 
 func (c *coldTier) listIfChanged(err error) {
 	if isChanged(err) {
-		c.setHealth(func(h *placeHealth) { h.listingDue = true })
-		syncs.Notify(c.probeNow)
+		c.listSoon()
 	}
+}
+
+func (c *coldTier) listSoon() {
+	c.setHealth(func(h *placeHealth) { h.listingDue = true })
+	c.probeSoon()
 }
 
 // seenFor is how long a write relies on an object without asking for it again.

@@ -172,8 +172,8 @@ func (c *coldTier) listedBlocks(ctx context.Context, number uint32) ([]packEntry
 	}
 	blocks, covers, err := c.readList(number)
 	if err != nil || covers != o.size {
-		if blocks, err = c.downloadList(ctx, o); err != nil {
-			return nil, fmt.Errorf("replace the list of pack %d: %w", number, err)
+		if blocks, err = c.downloadList(ctx, o); err != nil && !errors.Is(err, errNoObject) {
+			return nil, fmt.Errorf("replace the list of %s: %w", c.store.Describe(o.name), err)
 		}
 		if len(blocks) > 0 && c.packs.get(number).object == o {
 			_ = c.saveList(number, o, encodeColdList(blocks, o.size)) // or the next call tries

@@ -11,12 +11,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )
 
-const (
-	// uploaders is the number of concurrent uploads. Each keeps a pack in memory.
-	uploaders = 3
-	// rescuesPerRound bounds the requests for damaged blocks.
-	rescuesPerRound = 256
-)
+// uploaders is the number of concurrent uploads. Each keeps a pack in memory.
+const uploaders = 3
 
 // ColdHooks connects the cold packs with their peer.
 type ColdHooks struct {
@@ -54,6 +50,7 @@ func (c *coldTier) serve(ctx context.Context, hooks ColdHooks) {
 		c.drain(ctx, loop, cooling, c.coolNow, c.coolNext)
 	})
 	running.Go(func() { c.serveProbes(ctx) })
+	running.Go(func() { c.serveRechecks(ctx) })
 	running.Go(func() { c.serveRounds(ctx, hooks) })
 	running.Wait()
 }
@@ -93,7 +90,7 @@ func (c *coldTier) serveProbes(ctx context.Context) {
 	ctx, loop := loops.Start(ctx, "probe the cold place", loops.Long)
 	defer loop.Stop()
 	for loop.Begin(); ; {
-		if c.probe(ctx) == nil { // ColdStatus has the failure
+		if !c.isProbeNeeded() || c.probe(ctx) == nil { // ColdStatus has the failure
 			c.store.WatchRules(ctx, c.opts.Round)
 		}
 		c.store.DropUnread()
@@ -156,6 +153,6 @@ func (c *coldTier) tend(ctx context.Context, hooks ColdHooks, counts bool, next 
 		period = hooks.VerifyEvery()
 	}
 	// No step needs an earlier one, so a failure holds up none.
-	return cmp.Or(c.deleteRetired(ctx), c.sample(ctx), c.rescueSome(ctx),
-		c.scrubDirectory(ctx, period), c.rewriteWasteful(ctx, next))
+	return cmp.Or(c.deleteRetired(ctx), c.sample(ctx), c.scrubDirectory(ctx, period),
+		c.rewriteWasteful(ctx, next))
 }

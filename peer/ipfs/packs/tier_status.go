@@ -55,6 +55,10 @@ type ColdStatus struct {
 	// Expires says that the bucket will delete objects, and OtherDisk that another disk uses the
 	// store.
 	Expires, OtherDisk bool
+	// Suspect says that damage was found in the store, and VerifyCold has not passed since.
+	Suspect bool
+	// Returns counts the events since the start at which lost blocks have come back from the place.
+	Returns int64
 
 	Round uint64 // the completed rounds, across restarts
 	// Revivals counts the events since the start that call for a collection: removed blocks may have
@@ -70,7 +74,8 @@ func (c *coldTier) status() ColdStatus {
 		AbsentPacks: int(t.absent), ArchivedPacks: h.archived, Listed: h.listed, Doubt: h.doubt,
 		Failure: cmp.Or(cmp.Or(h.failures[:]...), h.probeFailure), Expires: c.store.Expires(),
 		OtherDisk: rounds.OtherDisk, Round: rounds.Count, Revivals: c.revivals.Load(),
-		Reads: c.reads.Load(), CacheHits: c.cacheHits.Load()}
+		Reads: c.reads.Load(), CacheHits: c.cacheHits.Load(),
+		Suspect: c.isSuspect(), Returns: c.returns.Load()}
 	if status.Expires {
 		status.Failure = cmp.Or(status.Failure, errExpires)
 	}

@@ -2,6 +2,7 @@ package packs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,9 +24,11 @@ func (c *coldTier) takeInUnknown(ctx context.Context, listed map[string]folder.F
 		}
 		loops.Of(ctx).Advance()
 		o := &object{name: name, size: file.Size}
-		if failure := c.takeIn(ctx, o); errors.Is(failure, folder.ErrArchived) {
+		switch failure := c.takeIn(ctx, o); {
+		case failure == nil, errors.Is(failure, errNoObject): // the next listing decides
+		case errors.Is(failure, folder.ErrArchived), errors.Is(failure, errWrongBytes):
 			err = failure
-		} else if failure != nil {
+		default:
 			return failure
 		}
 	}
@@ -66,29 +69,46 @@ func (c *coldTier) indexBlocks(number uint32, blocks []packEntry) error {
 	return err
 }
 
+// errNoObject reports that the place works, and lacks an object.
+var errNoObject = errors.New("the object is missing")
+
 // downloadList returns the blocks of an object, from its list in the place. Without a fitting list
-// it reads the object itself. A missing object has no blocks.
+// it reads the object itself. It refuses answers that look wrong, because an object that seems to
+// have no blocks is deleted later.
 func (c *coldTier) downloadList(ctx context.Context, o *object) ([]packEntry, error) {
 	raw, err := c.store.ReadList(ctx, o.name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if blocks, covers, err := decodeListOf(coldListMagic, raw); err == nil && covers == o.size {
+	blocks, covers, undecoded := decodeListOf(coldListMagic, raw)
+	if undecoded == nil && covers == o.size {
 		return blocks, nil
 	}
+	wrongList := err == nil && undecoded != nil
 	if o.size > MaxPackSize+maxBlock {
 		return nil, nil // it is no pack
 	}
 	content, err := c.store.Download(ctx, o.name, o.size)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, c.store.Ping(ctx) // its bucket or volume may be missing
+		return nil, cmp.Or(c.store.Ping(ctx), errNoObject) // its bucket or volume may be missing
 	}
 	if err != nil {
 		return nil, err
 	}
-	blocks, _, err := scanSections(bytes.NewReader(content), int64(len(header)), o.size)
+	blocks, _, err = scanSections(bytes.NewReader(content), int64(len(header)), o.size)
+	if err != nil {
+		return nil, err
+	}
+	intact := int64(len(header))
 	for i, f := range blocks {
 		blocks[i] = withFlags(f, content[f.at.offset:f.at.end()])
+		intact += int64(len(sectionHead(f.at.codec, f.hash, int(f.at.length)))) + int64(f.at.length)
 	}
-	return blocks, err
+	if intact < o.size && (wrongList || !bytes.HasPrefix(content, []byte(header))) {
+		return nil, errWrongBytes
+	}
+	if intact < o.size || wrongList {
+		c.noteDamage(o)
+	}
+	return blocks, nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -15,42 +14,44 @@ import (
 
 // verify is Store.VerifyCold after its listing.
 func (c *coldTier) verify(ctx context.Context, report func(Progress)) error {
-	_, rescueErr := c.local.rescueDamaged(ctx, nil, math.MaxInt)
-	if c.opts.Place.IsDirectory() {
-		return rescueErr
+	rescueErr := c.recheckAllBlocks(ctx)
+	// Store.Verify has read a directory, but not the objects that have returned since.
+	if c.opts.Place.IsDirectory() && c.suspicion.current() != storeSuspect {
+		return cmp.Or(rescueErr, c.settle())
 	}
-	all := c.packs.matching(tierEntry.isNeededCold)
+	all := c.packs.matching(tierEntry.hasLiveObject)
 	var at Progress
 	for _, e := range all {
-		at.Total += e.end
+		at.Total += e.object.size
 	}
-	return cmp.Or(c.verifyObjects(ctx, all, at, report), rescueErr)
+	return cmp.Or(c.verifyObjects(ctx, all, at, report), rescueErr, c.settle())
 }
 
-// verifiedWithDisk returns the cold packs that Store.Verify reads. A bucket is read only on
+// verifiedWithDisk returns the packs whose objects Store.Verify reads. A bucket is read only on
 // request. c may be nil.
 func (c *coldTier) verifiedWithDisk() []tierEntry {
 	if c == nil || !c.opts.Place.IsDirectory() {
 		return nil
 	}
-	return c.packs.matching(tierEntry.isNeededCold)
+	return c.packs.matching(tierEntry.hasLiveObject)
 }
 
-// rescueSome gives the next few damaged blocks their turn. Only the loop of rounds calls it.
-func (c *coldTier) rescueSome(ctx context.Context) (err error) {
-	c.lastRescue, err = c.local.rescueDamaged(ctx, c.lastRescue, rescuesPerRound)
-	return err
-}
-
-// verifyObjects verifies cold packs, and continues a progress. c may be nil without packs.
+// verifyObjects verifies all objects with live blocks, and continues a progress.
 func (c *coldTier) verifyObjects(ctx context.Context, all []tierEntry, at Progress,
 	report func(Progress)) error {
-	return eachObject(ctx, all, func(e tierEntry) error {
+	err := eachObject(ctx, all, func(e tierEntry) error {
 		_, err := c.downloadCurrent(ctx, e.number)
-		at.Checked += e.end
+		if err == nil {
+			c.noteRead(e.object)
+		}
+		at.Checked += e.object.size
 		report(at)
 		return err
 	})
+	if err == nil {
+		c.noteAllRead()
+	}
+	return err
 }
 
 // eachObject calls f for some cold packs or blocks, and returns the first error. A few unreadable
@@ -76,6 +77,9 @@ func eachObject[T any](ctx context.Context, all []T, f func(T) error) (first err
 func (c *coldTier) undamagedBlocks(ctx context.Context,
 	number uint32) (*object, []packEntry, error) {
 	o := c.packs.get(number).object
+	if o == nil { // it was discarded; listedBlocks might see the next upload already
+		return nil, nil, nil
+	}
 	blocks, err := c.listedBlocks(ctx, number)
 	if err == nil {
 		blocks, err = c.local.currentCopies(blocks)
@@ -83,8 +87,8 @@ func (c *coldTier) undamagedBlocks(ctx context.Context,
 	return o, slices.DeleteFunc(blocks, func(f packEntry) bool { return f.at.damaged }), err
 }
 
-// downloadCurrent returns the intact blocks that the index has in a cold pack, with one request. It
-// marks the others as damaged.
+// downloadCurrent returns the intact blocks that the index has in an object, with one request. It
+// handles the others as readObject does.
 func (c *coldTier) downloadCurrent(ctx context.Context,
 	number uint32) (intact []blockCopy, err error) {
 	o, blocks, err := c.undamagedBlocks(ctx, number)
@@ -97,6 +101,9 @@ func (c *coldTier) downloadCurrent(ctx context.Context,
 		return nil, cannotRead(ctx, err)
 	}
 	for _, f := range blocks {
+		if c.packs.get(number).object != o { // it was discarded
+			break
+		}
 		data, ok := blockIn(content, f.at)
 		if !ok {
 			data, err = c.readObject(ctx, o, f)
@@ -110,9 +117,9 @@ func (c *coldTier) downloadCurrent(ctx context.Context,
 	return intact, nil
 }
 
-// sample reads one block of a random cold pack.
+// sample reads one block of a random object.
 func (c *coldTier) sample(ctx context.Context) error {
-	all := c.packs.matching(tierEntry.isNeededCold)
+	all := c.packs.matching(tierEntry.hasLiveObject)
 	if len(all) == 0 {
 		return nil
 	}
@@ -126,10 +133,10 @@ func (c *coldTier) sample(ctx context.Context) error {
 	return nil
 }
 
-// scrubDirectory verifies the share of a round of the cold packs, so that all take a period. It
+// scrubDirectory verifies the share of a round of the objects, so that all take a period. It
 // spreads the reads over a quarter of the round.
 func (c *coldTier) scrubDirectory(ctx context.Context, period time.Duration) error {
-	all, round := c.packs.matching(tierEntry.isNeededCold), c.opts.Round
+	all, round := c.packs.matching(tierEntry.hasLiveObject), c.opts.Round
 	if period == 0 || len(all) == 0 || !c.opts.Place.IsDirectory() {
 		return nil
 	}

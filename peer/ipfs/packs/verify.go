@@ -30,7 +30,7 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 	var at Progress
 	slow := s.cold.verifiedWithDisk()
 	for _, e := range slow {
-		at.Total += e.end
+		at.Total += e.object.size
 	}
 	for _, p := range all {
 		at.Total += p.size
@@ -42,8 +42,10 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 		at.Checked += p.size
 		report(at)
 	}
-	if err := s.cold.verifyObjects(ctx, slow, at, report); err != nil {
-		return err
+	if len(slow) > 0 {
+		if err := s.cold.verifyObjects(ctx, slow, at, report); err != nil {
+			return err
+		}
 	}
 	return s.noteVerified()
 }
