@@ -37,6 +37,10 @@ func (c Config) unusedCaches(d kubo.Datastore) (fs faults) {
 		fs.add("ipfs.Datastore.BloomFilterSize", why)
 		fs.causedBy(d.BloomFilterSize)
 	}
+	if d.WriteThrough == kubo.False {
+		fs.add("ipfs.Datastore.WriteThrough", why)
+		fs.causedBy(false)
+	}
 	return fs
 }
 

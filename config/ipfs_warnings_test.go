@@ -82,6 +82,7 @@ func TestIPFSWarnings(t *testing.T) {
 		{"ipfs: {AutoConf.RefreshInterval: 24h, Plugins.Plugins: {}}", ""},
 		{"ipfs: {Datastore.BlockKeyCacheSize: 9}", "ipfs.Datastore.Spec"},
 		{"ipfs: {Datastore.BloomFilterSize: 9}", "ipfs.Datastore.Spec"},
+		{"ipfs: {Datastore.WriteThrough: false}", "ipfs.Datastore.Spec"},
 		{"ipfs: {Datastore: {BlockKeyCacheSize: 9, BloomFilterSize: 9, Spec: {type: mem}}}", ""},
 		{"ipfs: {Gateway.RootRedirect: /a}", ""},
 		{"ipfs: {Gateway.RootRedirect: /a}\ngateway: {root_redirect: /b}", "root_redirect"},

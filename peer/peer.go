@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -143,6 +144,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 			ipfs.MaintenanceHooks{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
 				CheckFiles: p.files.Check, Cold: p.coldHooks(), AfterDoubt: p.reconciler.RetryUnreadable,
 				HasFetchedAll: p.hasFetchedAll, NoteRemoval: p.NoteRemoval,
+				AfterReturn: func() { p.reconciler.RetryMissing(math.MaxUint64) },
 				EndPausedUploads: func(ctx context.Context) bool {
 					return p.opts.EndPausedUploads != nil && p.opts.EndPausedUploads(ctx)
 				},

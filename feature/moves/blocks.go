@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/peer/ipfs"
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/packs"
@@ -104,8 +105,9 @@ func (r *run) store(ctx context.Context, b blocks.Block) error {
 }
 
 func (r *run) storeIfAbsent(ctx context.Context, b blocks.Block) error {
+	unread := !r.dry && ipfs.ColdReads(r.o.Node).CheckSuspect(ctx, b.Cid()) != nil
 	here, err := r.o.Node.Blockstore.Has(ctx, b.Cid())
-	if err != nil || here {
+	if err != nil || here && !unread {
 		return err
 	}
 	if r.dry {

@@ -38,8 +38,13 @@ func (m *packMaintainer) checkCopies(ctx context.Context,
 	return err
 }
 
-// checkWhenDue is checkCopies for its loop. It reports the end of a doubt.
+// checkWhenDue is checkCopies for its loop. It reports the end of a doubt, and the return of lost
+// blocks.
 func (m *packMaintainer) checkWhenDue(ctx context.Context, u MaintenanceHooks) error {
+	if status, _ := m.store.ColdStatus(); status.Returns != m.returns {
+		m.returns = status.Returns
+		u.AfterReturn()
+	}
 	doubt := m.pins.Doubt()
 	if doubt != nil && m.doubt.unread {
 		loops.Of(ctx).Skip() // the walk would only get as far again

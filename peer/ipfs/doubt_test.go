@@ -1,6 +1,7 @@
 package ipfs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -44,8 +45,39 @@ func (n *coldNode) countReads() *countedDAG {
 func (n *coldNode) check() (ended bool) {
 	n.Helper()
 	testkit.Must(n, n.maintainer.checkWhenDue(n.Context(),
-		MaintenanceHooks{CheckFiles: noFiles, AfterDoubt: func() { ended = true }}))
+		MaintenanceHooks{CheckFiles: noFiles, AfterDoubt: func() { ended = true },
+			AfterReturn: func() {}}))
 	return ended
+}
+
+// After damage in one object, neither a fetch nor an add relies on a damaged block in another.
+func TestPinsInASuspectStore(t *testing.T) {
+	t.Parallel()
+	n, ctx := newColdNode(t), t.Context()
+	noticed, fetched, added := n.addCold("noticed"), n.addCold("fetched"), n.addCold("added")
+	n.stop() // so that no round finds the damage
+	objects, err := filepath.Glob(filepath.Join(n.dir, "*", "packs", "*.car"))
+	testkit.Must(t, err)
+	for _, path := range objects {
+		pack := testkit.ReadFile(t, path)
+		for _, tr := range []tree{noticed, fetched, added} {
+			if bytes.HasSuffix(pack, tr.left.RawData()) { // a pack has one block
+				pack[len(pack)-1]++
+			}
+		}
+		testkit.Must(t, os.WriteFile(path, pack, 0o600))
+	}
+	if _, err := n.node.Blockstore.Get(ctx, noticed.left.Cid()); !ipld.IsNotFound(err) {
+		t.Fatalf("a read of the damaged block gives %v", err)
+	}
+	err = n.pins.FetchOnto(ctx, pinOf(fetched.root, -1), FetchOptions{MembersOnly: true})
+	if _, missing := errors.AsType[*MissingError](err); !missing {
+		t.Errorf("the fetch of a damaged tree gives %v", err)
+	}
+	addTree(t, n.node, "added")
+	if _, err := n.node.Blockstore.Get(ctx, added.left.Cid()); err != nil {
+		t.Errorf("after the second add: %v", err)
+	}
 }
 
 // In a doubt, earlier copies neither count nor are fetched, and new ones count. Neither the doubt

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
@@ -47,6 +48,7 @@ type countedFetch struct {
 	client   *merkledag.ProgressTracker // of a command; may be nil
 	// skip reports whether a block is the root of a base. It may be nil.
 	skip func(context.Context, cid.Cid) (bool, error)
+	cold *coldread.Reads // checks the cold blocks of a suspect store; may be nil
 
 	local     blockstore.Blockstore
 	onMissing func()        // may be nil
@@ -58,6 +60,9 @@ type countedFetch struct {
 // visit gets a block, and returns its links and its size. The ticket may be nil.
 func (f *countedFetch) visit(ctx context.Context, c cid.Cid,
 	ticket *readahead.Ticket) ([]*ipld.Link, int, error) {
+	if err := f.cold.CheckSuspect(ctx, c); err != nil {
+		return nil, 0, err
+	}
 	if ticket != nil && f.isMissing(ctx, c) {
 		links, size, err := f.read(ticket.Context(ctx), c)
 		if !errors.Is(err, readahead.ErrDropped) {

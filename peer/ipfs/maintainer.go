@@ -58,6 +58,7 @@ type packMaintainer struct {
 	checkRetry  retrySchedule
 	growth      growth
 	doubt       doubtState
+	returns     int64 // packs.ColdStatus.Returns at the last call of checkWhenDue
 	cold        coldCollections
 }
 
@@ -78,7 +79,7 @@ type Space struct {
 	Repaired int64 // blocks repaired since the start
 	// FullIn is the time until the free space runs out at the recent rate; 0: unknown, or never.
 	FullIn time.Duration
-	// Verified is when the last check of all blocks ended; zero: unknown.
+	// Verified is when the last check of all blocks on the disk ended; zero: unknown.
 	Verified time.Time
 	Cold     *ColdSpace // nil without a place for cold packs
 }
@@ -146,6 +147,8 @@ type MaintenanceHooks struct {
 	Cold packs.ColdHooks
 	// AfterDoubt is called when the cold blocks count again.
 	AfterDoubt func()
+	// AfterReturn is called when the place has sent blocks again that counted as lost.
+	AfterReturn func()
 	// HasFetchedAll reports whether the peer has caught up with its cluster, and has fetched all
 	// blocks of its pins and files that a member has.
 	HasFetchedAll func(context.Context) bool

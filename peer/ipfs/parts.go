@@ -85,8 +85,8 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cached := r.noKeyCache &&
-		(conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0 || conf.Datastore.BloomFilterSize != 0)
+	cached := r.noKeyCache && (conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0 ||
+		conf.Datastore.BloomFilterSize != 0 || conf.Datastore.WriteThrough == kuboconfig.False)
 	hidden := r.hideBootstrap.Load()
 	starting := r.starting.Load()
 	if !cached && !hidden && !starting {
@@ -103,6 +103,7 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	if cached {
 		without.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)
 		without.Datastore.BloomFilterSize = 0
+		without.Datastore.WriteThrough = kuboconfig.True // a skipped put repairs no damage
 	}
 	return &without, nil
 }

@@ -26,8 +26,10 @@ import (
 	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // ErrNoProgress reports a fetch that has received no new block for too long.
@@ -58,6 +60,7 @@ type LocalPins struct {
 	node       *core.IpfsNode
 	local      ipld.DAGService // the local blocks only
 	readAhead  *readahead.Service
+	cold       *coldread.Reads
 	pinner     *localPinner
 	store      blockStore
 	guard      *protectedStore
@@ -86,6 +89,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	guard.syncPins = local.table.sync
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
+		cold:  ColdReads(node),
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
 		readAhead: readahead.New(node.Blocks, nil), mayCollect: func() error { return nil },
 	}
@@ -137,6 +141,9 @@ func wantedMode(wanted clusterapi.Pin) pin.Mode {
 // IsSingleStoredBlock reports whether all of a pin's blocks are local, using one read. It may
 // return false although they are.
 func (p *LocalPins) IsSingleStoredBlock(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
+	if err := p.cold.CheckSuspect(ctx, wanted.Cid.Cid); err != nil {
+		return false, err
+	}
 	if c := wanted.Cid.Cid; c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
 			return true, nil
@@ -230,6 +237,14 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 
 func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
 	session := sharedGetter{merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx), o.Sharing}
+	cold := p.cold
+	// A repair promises nothing new. Each of its attempts would otherwise download the whole pin.
+	if p.proofs.state(pin.Cid.Cid, packs.Losses{}) == PartialCopy {
+		cold = nil
+	}
+	if err := cold.CheckSuspect(ctx, pin.Cid.Cid); err != nil {
+		return err
+	}
 	var root ipld.Node
 	_, _, err := inspect(o.Inspector, pin.Cid.Cid, func() (_ []*ipld.Link, _ int, err error) {
 		if root, err = session.Get(ctx, pin.Cid.Cid); err != nil {
@@ -243,7 +258,7 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 	visits := p.newVisits()
 	defer visits.Close()
 	f := &countedFetch{session: session, store: p.store, progress: o.Progress, client: trackerOf(ctx),
-		base:  newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid),
+		base: newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid), cold: cold,
 		local: p.node.Blockstore, onMissing: o.OnMissing, workers: make(chan struct{}, fetchWorkers)}
 	if o.Linked != nil && o.Inspector == nil && f.client == nil {
 		f.skip = func(ctx context.Context, c cid.Cid) (bool, error) {

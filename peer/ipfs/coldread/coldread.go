@@ -45,6 +45,7 @@ var errTooMany = fmt.Errorf("%w: anonymous visitors request more than %d small c
 type Index interface {
 	ColdSize(multihash.Multihash) (size int, cold bool)
 	Hint(...multihash.Multihash)
+	CheckSuspect(context.Context, multihash.Multihash) error
 	IsLeaf(cid.Cid) bool
 	Keep(multihash.Multihash) (leaf bool, err error)
 	Unconfirmed(multihash.Multihash) bool
@@ -97,6 +98,16 @@ func (r *Reads) Doubt(c cid.Cid) error {
 		}
 	}
 	return nil
+}
+
+// CheckSuspect is for a write that relies on a stored block without putting it. After damage in the
+// peer's cold store it reads a cold block, which then counts as missing if it is damaged. An error
+// means that the block could not be read.
+func (r *Reads) CheckSuspect(ctx context.Context, c cid.Cid) error {
+	if !r.Enabled() {
+		return nil
+	}
+	return r.index.CheckSuspect(ctx, c.Hash())
 }
 
 func (r *Reads) size(c cid.Cid) (size int, cold bool) {

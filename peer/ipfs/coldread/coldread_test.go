@@ -108,3 +108,5 @@ func TestOnlyVisitorsAskTheMembers(t *testing.T) {
 		}
 	}
 }
+
+func (*allCold) CheckSuspect(context.Context, multihash.Multihash) error { return nil }
