@@ -28,6 +28,8 @@ type ColdVitals struct {
 	ArchivedPacks int  `json:"archived_packs,omitempty"` // they are in an archive class of storage
 	Expires       bool `json:"expires,omitempty"`        // a rule of the bucket will delete objects
 	OtherDisk     bool `json:"other_disk,omitempty"`     // a copy of the peer's disk uses its store
+	// Suspect says that damage was found in the store, and "verify --cold" has not passed since.
+	Suspect bool `json:"suspect,omitempty"`
 
 	// Unused lists the stores of this cluster in the place that no member uses, as of the
 	// last search by any member.

@@ -195,7 +195,7 @@ type DiskVitals struct {
 	// FullIn is the number of seconds until the disk is full, at the growth rate of the last few days;
 	// 0: unknown or never.
 	FullIn int64 `json:"full_in"`
-	// Verified is when the last check of all blocks ended; zero: unknown, or never.
+	// Verified is when the last check of all blocks on the disk ended; zero: unknown, or never.
 	Verified time.Time `json:"verified,omitzero"`
 }
 

@@ -56,7 +56,8 @@ func coldVitals(c *ipfs.ColdSpace) *api.ColdVitals {
 	v := &api.ColdVitals{Store: c.Store, Place: c.Place, Max: uint64(c.Max), Bytes: uint64(c.Bytes),
 		Waiting: uint64(c.Waiting), Retired: uint64(c.Retired), DiskUsed: uint64(c.DiskUsed),
 		DiskMax: uint64(c.DiskMax), Listed: c.Listed, AbsentPacks: c.AbsentPacks,
-		ArchivedPacks: c.ArchivedPacks, Expires: c.Expires, OtherDisk: c.OtherDisk, Bounded: c.Bounded}
+		ArchivedPacks: c.ArchivedPacks, Expires: c.Expires, OtherDisk: c.OtherDisk, Bounded: c.Bounded,
+		Suspect: c.Suspect}
 	if c.Doubt != nil {
 		v.Doubt = c.Doubt.Error()
 	}

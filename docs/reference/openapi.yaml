@@ -1086,8 +1086,8 @@ paths:
     post:
       operationId: verify
       summary: >-
-        Read all blocks of this peer, or of the one in the header X-Underlay-Peer or the parameter
-        peer, and look for damage.
+        Read all blocks on the disk of this peer, or of the one in the header X-Underlay-Peer or the
+        parameter peer, and look for damage.
       parameters:
         - { name: repair, in: query, schema: { type: boolean }, description: Wait until the damaged blocks have come from other peers. }
         - { name: cold, in: query, schema: { type: boolean }, description: Also read all cold packs from their place. }
@@ -2286,6 +2286,7 @@ components:
         archived_packs: { type: integer, description: Packs in an archive class of storage. }
         expires: { type: boolean, description: A rule of the bucket will delete objects. }
         other_disk: { type: boolean, description: A copy of the peer's disk uses its store. }
+        suspect: { type: boolean, description: "Damage was found in the store, and no check of all cold packs has passed since." }
         unused: { type: array, items: { type: string }, description: This cluster's stores without a member. From the last search by any member. }
     ColdStore:
       type: object
@@ -2506,7 +2507,7 @@ components:
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
             repaired: { type: integer, description: Blocks that were repaired since the peer's start. }
             full_in: { type: integer, description: "Seconds until the space is full, at the rate of the last days; 0: unknown or never." }
-            verified: { type: string, format: date-time, description: When the last check of all blocks ended. }
+            verified: { type: string, format: date-time, description: When the last check of all blocks on the disk ended. }
         memory:
           type: object
           required: [used, limit]

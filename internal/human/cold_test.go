@@ -38,3 +38,25 @@ func TestCold(t *testing.T) {
 		}
 	}
 }
+
+func TestVerificationSaysNothingAboutColdPacks(t *testing.T) {
+	const remedy = `cold packs of p1 were damaged; "underlay verify --cold" checks the others`
+	for _, row := range []struct {
+		cold             *api.ColdVitals
+		checked, suspect string
+	}{
+		{nil, "all blocks", ""},
+		{&api.ColdVitals{}, "the blocks on the disks", ""},
+		{&api.ColdVitals{Suspect: true}, "the blocks on the disks", remedy},
+	} {
+		o := api.Overview{At: time.Now(), Peers: make([]api.PeerOverview, 1)}
+		p := &o.Peers[0]
+		p.Name, p.Cold, p.Disk.Verified = "p1", row.cold, o.At.Add(-2*time.Minute)
+		if got := Verification(o); got != "the last check of "+row.checked+" ended 2m ago" {
+			t.Errorf("with %+v: %s", row.cold, got)
+		}
+		if got := SuspectStores(o); got != row.suspect {
+			t.Errorf("with %+v: %s", row.cold, got)
+		}
+	}
+}

@@ -16,10 +16,13 @@ func Sickness(volumes []api.SickVolume) string {
 }
 
 // Verification says when the storing peers last finished a check of all their blocks. It gives the
-// oldest of the times that they have reported.
+// oldest of the times that they have reported. Those times say nothing about cold packs.
 func Verification(o api.Overview) string {
-	oldest := o.At
+	oldest, checked := o.At, "all blocks"
 	for _, p := range o.Peers {
+		if p.Cold != nil {
+			checked = "the blocks on the disks"
+		}
 		switch verified := p.Disk.Verified; {
 		case p.Edge, p.Error != "" && verified.IsZero():
 		case verified.IsZero():
@@ -28,5 +31,21 @@ func Verification(o api.Overview) string {
 			oldest = verified
 		}
 	}
-	return "the last check of all blocks ended " + Ago(oldest, o.At)
+	return "the last check of " + checked + " ended " + Ago(oldest, o.At)
+}
+
+// SuspectStores names the peers that have found damage in their cold packs, and have not verified
+// all of them since. It returns "" if there are none.
+func SuspectStores(o api.Overview) string {
+	var names []string
+	for _, p := range o.Peers {
+		if p.Cold != nil && p.Cold.Suspect {
+			names = append(names, p.Label())
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "cold packs of " + strings.Join(names, ", ") + ` were damaged; "underlay verify --cold" ` +
+		"checks the others"
 }

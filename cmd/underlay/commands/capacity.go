@@ -31,6 +31,9 @@ func printCapacity(s *cli.Session, o api.Overview) {
 		label = ""
 	}
 	s.Printf("Verify  %s", cli.Printable(human.Verification(o)))
+	if text := human.SuspectStores(o); text != "" {
+		s.Printf("        %s", cli.Printable(text))
+	}
 	if text := human.Transfers(o.Transfers); text != "" {
 		s.Printf("Work    %s", text)
 	}

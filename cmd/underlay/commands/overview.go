@@ -100,7 +100,7 @@ type peerOverview struct {
 	Essential bool             `json:"essential,omitempty"`
 	ReachedBy []string         `json:"reached_by,omitempty"`
 	Sick      []api.SickVolume `json:"sick,omitempty"`
-	// Verified is when the peer's last check of all blocks ended.
+	// Verified is when the peer's last check of all blocks on its disk ended.
 	Verified time.Time `json:"verified,omitzero"`
 	// Public is absent if the peer does not join the public IPFS network.
 	Public *api.PublicVitals `json:"public,omitempty"`

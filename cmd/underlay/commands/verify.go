@@ -21,10 +21,10 @@ func verifyCommand(g *cli.Globals) *cobra.Command {
 	var o verifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify [PEER...]",
-		Short: "Check all stored blocks for damage",
-		Long: "Read and check all blocks of the given peers, by name or ID, or of all peers one after " +
+		Short: "Check the stored blocks for damage",
+		Long: "Read and check the blocks of the given peers, by name or ID, or of all peers one after " +
 			"another. Peers also do this slowly in the background, and fetch copies of damaged blocks " +
-			"from each other.",
+			"from each other. Only --cold reads the cold packs in a bucket.",
 	}
 	cmd.Flags().BoolVar(&o.repair, "repair", false, "wait until damaged blocks are replaced by copies "+
 		"from other peers")

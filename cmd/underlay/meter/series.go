@@ -177,7 +177,7 @@ func (to sink) machine(s peer.Stats) {
 	to.counter("underlay_blocks_damaged_total", float64(s.Space.Damaged),
 		"Damaged blocks and block files found.")
 	to.gauge("underlay_blocks_verified_timestamp_seconds", float64(max(s.Space.Verified.Unix(), 0)),
-		"End of the last check of all blocks, in seconds since 1970; 0 without one.")
+		"End of the last check of all blocks on the disk, in seconds since 1970; 0 without one.")
 	to.counter("underlay_gc_runs_total", float64(s.Collections.Runs), "Completed garbage collections.")
 	to.counter("underlay_gc_seconds_total", s.Collections.Took.Seconds(),
 		"Total time of garbage collections.")

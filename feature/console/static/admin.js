@@ -1,4 +1,4 @@
-// "Check all blocks" checks one peer after the other. The response is a stream of JSON lines with
+// "Check the disks" checks one peer after the other. The response is a stream of JSON lines with
 // the progress.
 (() => {
   'use strict'
@@ -28,7 +28,7 @@
     bar.hidden = true
     text.textContent = last.damaged
       ? `${last.damaged} damaged; fetching copies from other peers`
-      : 'no damaged blocks'
+      : 'no damaged blocks on the disk'
   }
 
   place.hidden = false
