@@ -2,6 +2,8 @@ package packs
 
 import (
 	"errors"
+	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -58,4 +60,36 @@ func TestUsedUpQuotaLimitsTheRoom(t *testing.T) {
 			t.Errorf("without it: %+v, and %d bytes are uploaded", room, uploaded)
 		}
 	})
+}
+
+func TestRefusedWritesAreRetriedRarely(t *testing.T) {
+	for name, refuse := range map[string]func(*coldDisk){
+		"no room for packs":  func(d *coldDisk) { d.bucket.SetCapacity(testPack) },
+		"no room for tokens": func(d *coldDisk) { d.bucket.SetCapacity(1) },
+		"no permission": func(d *coldDisk) {
+			d.refuse(func(r *http.Request) bool { return r.Method == http.MethodPut })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := withBucket(t)
+				serve(t, d)
+				refuse(d)
+				put(t, d.Store, Kept, blocks(t, 1, slices.Repeat([]int{testPack}, uploaders+1)...)...)
+				endPack(t, d.Store)
+				time.Sleep(90 * time.Minute) // past the next token
+				before := d.bucket.Requests()
+				time.Sleep(time.Hour)
+				if daily := 24 * (d.bucket.Requests() - before); daily > 5000 || d.status().Waiting == 0 {
+					t.Errorf("%d requests a day: %+v", daily, d.status())
+				}
+				d.bucket.SetCapacity(storetest.Unlimited)
+				d.refuse(func(*http.Request) bool { return false })
+				time.Sleep(6 * time.Minute)
+				if status := d.status(); status.Waiting > 0 || status.Failure != nil {
+					t.Errorf("after the repair: %+v", status)
+				}
+			})
+		})
+	}
 }

@@ -3,9 +3,11 @@ package packs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
+	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/loops"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/cold"
@@ -28,9 +30,14 @@ type ColdHooks struct {
 func (c *coldTier) probeEvery() time.Duration { return max(c.opts.Round/60, 50*time.Millisecond) }
 func (c *coldTier) retryEvery() time.Duration { return max(c.opts.Round/720, 50*time.Millisecond) }
 
-// pauseAfter returns the pause after some failures in a row.
-func (c *coldTier) pauseAfter(failures int) time.Duration {
-	return syncs.Backoff(c.retryEvery()/5, c.probeEvery(), failures-1)
+// pauseAfter returns the pause after some failures in a row, the last of which is err. A bucket may
+// refuse writes for weeks, and bill each attempt, so that pause grows to five minutes.
+func (c *coldTier) pauseAfter(failures int, err error) time.Duration {
+	longest := c.probeEvery()
+	if !c.opts.Place.IsDirectory() && (errors.Is(err, folder.ErrFull) || folder.IsDenied(err)) {
+		longest = max(longest, c.opts.Round/12)
+	}
+	return syncs.Backoff(c.retryEvery()/5, longest, failures-1)
 }
 
 // serve runs the loops until ctx ends.
@@ -61,10 +68,11 @@ func (c *coldTier) serve(ctx context.Context, hooks ColdHooks) {
 func (c *coldTier) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake <-chan struct{},
 	next func(context.Context) (bool, error)) {
 	defer loop.Stop()
+	var err error
 	for failures, more := 0, false; ; {
 		pause, events := c.probeEvery(), wake
 		if failures > 0 {
-			pause, events = c.pauseAfter(failures), c.recovered.Next()
+			pause, events = c.pauseAfter(failures, err), c.recovered.Next()
 		}
 		if (!more || failures > 0) && !loop.Sleep(ctx, pause, events) || ctx.Err() != nil {
 			return
@@ -74,7 +82,6 @@ func (c *coldTier) drain(ctx context.Context, loop *loops.Loop, task coldTask, w
 			more, failures = false, 0
 			continue
 		}
-		var err error
 		if more, err = next(ctx); err != nil {
 			failures++
 		} else {
@@ -113,7 +120,7 @@ func (c *coldTier) serveRounds(ctx context.Context, hooks ColdHooks) {
 	for loop.Begin(); ; {
 		counts := !time.Now().Before(due)
 		if err := c.renew(ctx, hooks, counts); err != nil {
-			if failures++; !loop.Sleep(ctx, c.pauseAfter(failures), c.recovered.Next()) {
+			if failures++; !loop.Sleep(ctx, c.pauseAfter(failures, err), c.recovered.Next()) {
 				return
 			}
 			continue
