@@ -3,6 +3,7 @@ package repository
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -22,16 +23,27 @@ func (repo *Repository) verify(ctx context.Context, name string, buffer []byte,
 	if unlisted != nil {
 		limit = maxUnlisted
 	}
-	if data, err = repo.readFile(ctx, packFile(name), limit, buffer); err != nil {
+	listMatches := true
+	err = repo.confirmLoss(ctx, func() (err error) {
+		if data, err = repo.readFile(ctx, packFile(name), limit, buffer); err != nil {
+			return err
+		}
+		if unlisted != nil {
+			damaged = verifyWithoutList(data)
+		} else {
+			damaged, listMatches = l.compare(data)
+		}
+		if len(damaged) > 0 || !listMatches {
+			return errDamaged
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, errDamaged) {
 		return nil, nil, err
 	}
 	if isLost(unlisted) {
 		report(Problem{File: listFile(name), Reason: describeLoss(unlisted)})
 	}
-	if unlisted != nil {
-		return data, verifyWithoutList(data), nil
-	}
-	damaged, listMatches := l.compare(data)
 	if !listMatches {
 		report(Problem{File: listFile(name), Reason: "it does not describe its pack"})
 		return data, []uint32{wholePack}, nil

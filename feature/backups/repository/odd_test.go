@@ -3,8 +3,12 @@ package repository
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
+	"math"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -26,16 +30,15 @@ func (w *world) twoSnapshots() (complete Snapshot, roots []Root) {
 }
 
 // tryEveryJob runs the jobs that read the destination. Each may fail, but none may report a loss.
-// Wrong bytes do look like damage.
-func (w *world) tryEveryJob(s Snapshot, roots []Root, wrongBytes bool) {
+func (w *world) tryEveryJob(s Snapshot, roots []Root) {
 	ctx := w.t.Context()
 	w.with(w.dir, func(repo *Repository) {
 		all, err := repo.AssessAll(ctx)
-		if err == nil && (len(all) != 2 || !all[0].Complete && !wrongBytes) {
+		if err == nil && (len(all) != 2 || !all[0].Complete) {
 			w.t.Errorf("the list has %+v", all)
 		}
 		result, _, err := repo.Check(ctx, Check{RecordDamage: true, Expected: s.ID}, w)
-		if !wrongBytes && (result.Lost > 0 || err == nil && result.Snapshots != 2) {
+		if result.Lost > 0 || err == nil && result.Snapshots != 2 {
 			w.t.Errorf("the check gives %+v, %v", result, w.problems)
 		}
 		if done, _ := repo.Prune(ctx, Retention{}, false, w); done.Snapshots+done.Packs > 0 {
@@ -50,7 +53,7 @@ func (w *world) tryEveryJob(s Snapshot, roots []Root, wrongBytes bool) {
 		defer r.Close()
 		lost, _ := r.ServeRoots(ctx, func(Root) (bool, error) { return true, nil }, w.Report)
 		data, err := r.Get(ctx, roots[0].Cid)
-		if lost > 0 || err == nil && data == nil && !wrongBytes {
+		if lost > 0 || err == nil && data == nil {
 			w.t.Errorf("the restore has lost content: %v", w.problems)
 		}
 	})
@@ -66,12 +69,9 @@ func TestOddAnswersLoseNoBackup(t *testing.T) {
 			for _, kind := range []storetest.Kind{storetest.List, storetest.Get, storetest.GetRange} {
 				t.Logf("%s to %s", odd.Name, kind)
 				store.AnswerOddly(odd, kind)
-				w.tryEveryJob(s, roots, odd.WrongBytes)
+				w.tryEveryJob(s, roots)
 			}
 			store.Intercept(nil)
-			if odd.WrongBytes {
-				w.check(Check{RecordDamage: true}) // it removes the restore's notes of damage
-			}
 			if now := store.List(""); !slices.Equal(now, files) {
 				t.Fatalf("after %s the files are %v, want %v", odd.Name, now, files)
 			}
@@ -80,6 +80,54 @@ func TestOddAnswersLoseNoBackup(t *testing.T) {
 			t.Errorf("afterwards %v are lost", lost)
 		}
 	})
+}
+
+// falteringFolder spoils the reads whose numbers are from first to last.
+type falteringFolder struct {
+	folder.Folder
+	reads       *atomic.Int64
+	first, last int64
+	err         error // nil: wrong bytes
+}
+
+func (f falteringFolder) falters() bool {
+	n := f.reads.Add(1)
+	return f.first <= n && n <= f.last
+}
+
+func (f falteringFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if f.falters() {
+		return io.NopCloser(strings.NewReader("wrong bytes")), f.err
+	}
+	return f.Folder.Open(ctx, name)
+}
+
+func (f falteringFolder) ReadAt(ctx context.Context, name string, p []byte, at int64) (int, error) {
+	if f.falters() {
+		return len(p), f.err
+	}
+	return f.Folder.ReadAt(ctx, name, p, at)
+}
+
+// The trouble begins at any read of any job. It lasts for one read, or to the end.
+func TestFailingReadsLeaveNoMark(t *testing.T) {
+	w := newWorld(t)
+	s, roots := w.twoSnapshots()
+	volume := w.folder.Folder
+	for first := int64(1); ; first++ {
+		var reads atomic.Int64
+		f := []falteringFolder{{volume, &reads, first, math.MaxInt64, nil},
+			{volume, &reads, first, math.MaxInt64, syscall.EIO},
+			{volume, &reads, first, first, nil}}[first%3]
+		w.folder.Folder = f
+		w.tryEveryJob(s, roots)
+		if notes, _ := volume.List(t.Context(), damagedDir); len(notes) > 0 || t.Failed() {
+			t.Fatalf("reads %d to %d, with %v, leave %v", f.first, f.last, f.err, notes)
+		}
+		if reads.Load() < first {
+			return
+		}
+	}
 }
 
 func TestOddAnswersAcknowledgeNoChange(t *testing.T) {

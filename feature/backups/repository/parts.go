@@ -123,7 +123,16 @@ func (repo *Repository) downloadOrNote(ctx context.Context, s Snapshot,
 	return p, err
 }
 
-func (repo *Repository) download(ctx context.Context, s Snapshot, part string) (*Part, error) {
+func (repo *Repository) download(ctx context.Context, s Snapshot,
+	part string) (p *Part, err error) {
+	err = repo.confirmLoss(ctx, func() (err error) {
+		p, err = repo.downloadOnce(ctx, s, part)
+		return err
+	})
+	return p, err
+}
+
+func (repo *Repository) downloadOnce(ctx context.Context, s Snapshot, part string) (*Part, error) {
 	file := partFile(s.ID, part)
 	in, err := repo.o.Folder.Open(ctx, file)
 	if err != nil {

@@ -158,17 +158,16 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 		if err != nil || !ok {
 			return nil, err
 		}
-		data, err := r.read(ctx, at)
-		if err == nil && blockhash.Matches(ctx, block, data) {
-			return data, nil
+		data, err := r.readChecked(ctx, block, at)
+		if errors.Is(err, errGone) {
+			return nil, r.gone(err)
 		}
-		if err != nil && !isLost(err) {
-			return nil, err
+		if !isLost(err) {
+			return data, err
 		}
-		// A disk that is briefly unmounted must not make its packs count as lost.
+		// An empty mount point must not make the packs count as lost.
 		if _, err := r.repo.readSnapshot(ctx, r.snapshot.ID); err != nil {
-			return nil, fmt.Errorf("snapshot %s is gone too; mount the destination again, or give it up "+
-				"with \"underlay backup stop --force\": %w", r.snapshot.ID, err)
+			return nil, r.gone(err)
 		}
 		if errors.Is(err, fs.ErrNotExist) {
 			c.markMissing(at.pack)
@@ -179,6 +178,37 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 		r.damageCount.Add(1)
 		syncs.Notify(r.DamageFound)
 	}
+}
+
+func (r *Reader) gone(cause error) error {
+	return fmt.Errorf("snapshot %s is gone too; mount the destination again, or give it up with "+
+		"\"underlay backup stop --force\": %w", r.snapshot.ID, cause)
+}
+
+// readChecked returns the bytes of a block if they are right.
+func (r *Reader) readChecked(ctx context.Context, block cid.Cid,
+	at blockLocation) (data []byte, err error) {
+	read := func() (err error) {
+		if data, err = r.read(ctx, at); err == nil && !blockhash.Matches(ctx, block, data) {
+			err = errDamaged
+		}
+		return err
+	}
+	if _, known := r.noted.Load(at.pack); known { // or each small block would fetch its window twice
+		err = read()
+	} else {
+		err = r.repo.confirmLoss(ctx, func() error {
+			err := read()
+			if isLost(err) {
+				r.windows.Purge()
+			}
+			return err
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
 }
 
 // noteOnce tells later backups about a damaged pack. A restore reads only some of its blocks, so

@@ -74,13 +74,15 @@ type JobHooks interface {
 	Report(Problem)
 }
 
+var errGone = errors.New("the destination is gone; is it mounted?")
+
 // listing returns the files in a folder of the destination. A destination that is missing has
 // none, unless it had files before.
 func (repo *Repository) listing(ctx context.Context, dir string) (map[string]folder.File, error) {
 	all, err := repo.o.Folder.List(ctx, dir)
 	switch missing := errors.Is(err, fs.ErrNotExist); {
 	case missing && repo.hadFiles.Load(): // the cause must not pass for a lost file
-		return nil, fmt.Errorf("list %s: the destination is gone; is it mounted? %s", dir, err.Error())
+		return nil, fmt.Errorf("list %s: %w %s", dir, errGone, err.Error())
 	case err != nil && !missing:
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	case len(all) > 0:

@@ -115,12 +115,14 @@ func Choose(all []Snapshot, prefix string) (int, error) {
 }
 
 func (repo *Repository) readSnapshot(ctx context.Context, id string) (s Snapshot, err error) {
-	file := snapshotFile(id)
-	data, err := repo.readFile(ctx, file, maxSnapshot, nil)
-	if err != nil {
-		return s, err
-	}
-	return repo.decodeSnapshot(id, data)
+	err = repo.confirmLoss(ctx, func() error {
+		data, err := repo.readFile(ctx, snapshotFile(id), maxSnapshot, nil)
+		if err == nil {
+			s, err = repo.decodeSnapshot(id, data)
+		}
+		return err
+	})
+	return s, err
 }
 
 func (repo *Repository) decodeSnapshot(id string, data []byte) (s Snapshot, err error) {

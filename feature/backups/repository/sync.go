@@ -5,11 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"math"
 	"path/filepath"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"golang.org/x/sync/errgroup"
@@ -99,22 +97,16 @@ func (repo *Repository) indexPack(ctx context.Context, p *pack) error {
 	return repo.catalog.add(p.name, l)
 }
 
-func (repo *Repository) readList(ctx context.Context, name string) (packList, error) {
-	data, err := repo.readFile(ctx, listFile(name), maxUnlisted, nil)
-	if err != nil {
-		return packList{}, err
-	}
-	return decodeList(data)
+func (repo *Repository) readList(ctx context.Context, name string) (l packList, err error) {
+	err = repo.confirmLoss(ctx, func() error {
+		data, err := repo.readFile(ctx, listFile(name), maxUnlisted, nil)
+		if err == nil {
+			l, err = decodeList(data)
+		}
+		return err
+	})
+	return l, err
 }
-
-// isLost reports whether an error is a lasting fact about a file, such as a bad sector, and not a
-// failure to read it.
-func isLost(err error) bool {
-	return errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO)
-}
-
-// isUnreadable is isLost, or true for a file that must be thawed first.
-func isUnreadable(err error) bool { return isLost(err) || errors.Is(err, folder.ErrArchived) }
 
 // keepOnly forgets all but the named packs, and returns the indexed ones. It empties the catalog
 // when most entries belong to forgotten packs.
