@@ -248,6 +248,17 @@ func TestWrongAnswersHealWithinTwoMinutes(t *testing.T) {
 	}
 }
 
+func TestAnOnlyObjectWithADamagedHeaderIsNoOutage(t *testing.T) {
+	d := withBucket(t)
+	all := d.putCold(1, 1)
+	d.damage(Block{Data: []byte(header)}, all[0])
+	d.probes(maxFailedProbes)
+	want(t, d.Store, all, len(all)-1, "with damage")
+	if d.status().Doubt != nil || d.Stats().Missing != 1 {
+		t.Errorf("%+v, %+v", d.status(), d.Stats())
+	}
+}
+
 // An object that is taken in without its blocks would be deleted.
 func TestWrongAnswersHideNoBlockOfAnUnknownObject(t *testing.T) {
 	for _, fault := range []proxyFault{wrongBytes, wrongBlocks} {

@@ -112,7 +112,13 @@ func (c *coldTier) readAny(ctx context.Context) (err error) {
 	}
 	for _, o := range some {
 		if err = c.readHeader(ctx, o); !errors.Is(err, errWrongBytes) {
-			break
+			return err
+		}
+	}
+	if len(some) == 1 { // an intact list shows that the only object is damaged, and not the place
+		raw, _ := c.store.ReadList(ctx, some[0].name) // no list is as bad as a wrong one
+		if _, _, wrong := decodeListOf(coldListMagic, raw); wrong == nil {
+			return nil
 		}
 	}
 	return err
