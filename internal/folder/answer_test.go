@@ -154,6 +154,26 @@ func TestHabitsOfFrontEndsPass(t *testing.T) {
 	}
 }
 
+// Garage has no document for a bucket without rules.
+func TestAnEmptyAnswerAboutRulesNeedsAListing(t *testing.T) {
+	b, s := inMemory(t, storetest.AWS())
+	for _, status := range []int{http.StatusNotFound, http.StatusNoContent} {
+		for _, toAll := range []bool{false, true} {
+			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+				empty := toAll || r.URL.Query().Has("lifecycle")
+				if empty {
+					w.WriteHeader(status)
+				}
+				return empty
+			})
+			got, err := b.Expiry(t.Context(), "store/", ".car")
+			if got != ExpiryUnclear || (err != nil) != toAll {
+				t.Errorf("status %d, to all requests: %v: got %v, %v", status, toAll, got, err)
+			}
+		}
+	}
+}
+
 // failingFS is a volume that cannot look up one name.
 type failingFS struct {
 	fs.FS

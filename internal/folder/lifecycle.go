@@ -62,6 +62,10 @@ func (b *Bucket) Expiry(ctx context.Context, dir, extension string) (Expiry, err
 		return judgeRules(root, b.Key(dir), extension), nil
 	case strings.HasPrefix(codeOf(err), "NoSuchLifecycle"):
 		return ExpiryUnclear, nil
+	case len(got.body) == 0 && (status == http.StatusNotFound || status == http.StatusNoContent):
+		if _, err = b.listedSize(ctx, dir+"none"); err == nil { // Garage's answer for no rules
+			return ExpiryUnclear, nil
+		}
 	case status == http.StatusOK && name == "ListBucketResult", // the server ignores ?lifecycle
 		status == http.StatusUnauthorized, status == http.StatusForbidden,
 		status == http.StatusMethodNotAllowed, status == http.StatusNotImplemented,
