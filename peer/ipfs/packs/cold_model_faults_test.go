@@ -53,8 +53,10 @@ func throughProxy(bucket *storetest.Store, fault proxyFault,
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
 	from := 0
-	if fault == wrongBlocks && bytes.HasPrefix(body, []byte(header)) {
-		from = len(header)
+	for _, start := range []string{header, header[1:]} {
+		if fault == wrongBlocks && bytes.HasPrefix(body, []byte(start)) {
+			from = len(start)
+		}
 	}
 	clear(body[from:])
 	answer.Body = io.NopCloser(bytes.NewReader(body))

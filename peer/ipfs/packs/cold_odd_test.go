@@ -74,23 +74,26 @@ func TestTheProbeComparesItsBytes(t *testing.T) {
 		all := d.putCold(1, 2)
 		key := d.objects("packs")[0]
 		content, _ := d.bucket.Get(key)
-		content[0]++
+		content[1]++
 		d.bucket.Put(key, content)
 		d.serveLoops()
 		time.Sleep(30 * time.Minute)
 		if status := d.status(); status.Doubt != nil || status.Failure != nil {
 			t.Fatalf("with one damaged header: %+v", status)
 		}
-		odd := storetest.OddAnswers()
-		wrong := odd[slices.IndexFunc(odd, func(o storetest.OddAnswer) bool { return o.WrongBytes })]
-		d.bucket.AnswerOddly(wrong, storetest.Any)
-		time.Sleep(3 * time.Minute)
-		if doubt := d.status().Doubt; doubt == nil || !strings.Contains(doubt.Error(), "proxy") {
-			t.Errorf("with wrong bytes: %v", doubt)
+		for _, odd := range storetest.OddAnswers() {
+			d.bucket.AnswerOddly(odd, storetest.Any)
+			time.Sleep(3 * time.Minute)
+			if d.status().Doubt == nil {
+				t.Errorf("%s raises no doubt", odd.Name)
+			}
+			d.bucket.Intercept(nil)
+			time.Sleep(time.Minute)
+			want(t, d.Store, all, len(all), "after "+odd.Name)
+			if status := d.status(); status.Doubt != nil {
+				t.Errorf("after %s: %+v", odd.Name, status)
+			}
 		}
-		d.bucket.Intercept(nil)
-		time.Sleep(time.Minute)
-		want(t, d.Store, all, len(all), "afterwards")
 	})
 }
 

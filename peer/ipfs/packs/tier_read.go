@@ -94,10 +94,12 @@ func (c *coldTier) checkAnswers(ctx context.Context, o *object) error {
 	return nil
 }
 
-// readHeader reads the first bytes of an object, which are the same in all packs.
+// readHeader reads the first bytes of an object, which are the same in all packs. It skips one, so
+// that a proxy that ignores ranges fails here as it does for blocks.
 func (c *coldTier) readHeader(ctx context.Context, o *object) error {
-	data, _, err := c.store.ReadNow(ctx, o.rangeOf(location{length: uint32(len(header))}))
-	if err == nil && string(data) != header {
+	want := header[1:]
+	data, _, err := c.store.ReadNow(ctx, o.rangeOf(location{offset: 1, length: uint32(len(want))}))
+	if err == nil && string(data) != want {
 		return fmt.Errorf("read %s: %w", c.store.Describe(o.name), errWrongBytes)
 	}
 	return err
