@@ -208,7 +208,7 @@ func (c *coldTier) judge(known []tierEntry, listed map[string]folder.File) (int,
 	v := verdict{missing: make(map[*object]bool)}
 	s, unlock := c.local.lock()
 	for _, was := range known {
-		if e := c.packs.get(was.number); e.state.hasObject() {
+		if e := c.packs.get(was.number); e.object == was.object { // the listing may miss a newer one
 			c.judgePack(e, listed, &v)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestADoubtEndsOnlyWithAListingAndAProbe(t *testing.T) {
@@ -36,4 +38,21 @@ func TestAPackWithAFileAndAnObjectCannotVanishInOneStep(t *testing.T) {
 		}
 	}()
 	e.become(packGone)
+}
+
+func TestAListingDoesNotJudgeAnObjectThatIsNewerThanItself(t *testing.T) {
+	d := withBucket(t)
+	d.free.Store(1 << 30)
+	d.putCold(1, 1)
+	known := d.cold.packs.matching(tierEntry.hasLiveObject)
+	listing, err := d.cold.store.Packs(t.Context())
+	testkit.Must(t, err)
+
+	testkit.Must(t, d.cold.discardObject(known[0].number, known[0].object))
+	d.free.Store(1)
+	d.chill()
+	_, err = d.cold.judge(known, listing.Objects)
+	if state := d.cold.entry(known[0].number).state; err != nil || state != packCold {
+		t.Errorf("the pack that was uploaded again is %s: %v", state, err)
+	}
 }
