@@ -41,7 +41,7 @@ func (m *packMaintainer) checkCopies(ctx context.Context,
 // checkWhenDue is checkCopies for its loop. It reports the end of a doubt, and the return of lost
 // blocks.
 func (m *packMaintainer) checkWhenDue(ctx context.Context, u MaintenanceHooks) error {
-	if status, _ := m.store.ColdStatus(); status.Returns != m.returns {
+	if status := m.store.Tier().Status(); status.Returns != m.returns {
 		m.returns = status.Returns
 		u.AfterReturn()
 	}

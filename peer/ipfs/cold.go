@@ -16,7 +16,7 @@ func (m *packMaintainer) serveCold(ctx context.Context, hooks packs.ColdHooks) {
 		}
 		return writeColdSpec(m.node.Repo.Path())
 	}
-	m.store.ServeCold(ctx, hooks)
+	m.store.Tier().Serve(ctx, hooks)
 }
 
 // ColdSpace describes the cold packs of a node, and the disk in front of them.
@@ -30,11 +30,10 @@ type ColdSpace struct {
 
 // coldSpace returns nil for a store without a place.
 func (m *packMaintainer) coldSpace() (_ *ColdSpace, err error) {
-	status, ok := m.store.ColdStatus()
-	if !ok {
+	if !m.store.HasCold() {
 		return nil, nil
 	}
-	c := &ColdSpace{ColdStatus: status}
+	c := &ColdSpace{ColdStatus: m.store.Tier().Status()}
 	c.Max, c.Bounded = m.store.ColdLimit()
 	c.DiskUsed, c.DiskMax, err = m.store.DiskSpace()
 	return c, err

@@ -29,7 +29,7 @@ type coldCollections struct {
 
 // collectCold runs the collection that is due, if any.
 func (m *packMaintainer) collectCold(ctx context.Context, u MaintenanceHooks) error {
-	status, _ := m.store.ColdStatus()
+	status := m.store.Tier().Status()
 	schedule, err := m.readSchedule(status)
 	if err != nil {
 		return fmt.Errorf("schedule the weekly collection: %w", err)
@@ -112,8 +112,7 @@ func (m *packMaintainer) sweepRevived(ctx context.Context, g packs.Garbage,
 	if g.Before == schedule.RevivedBefore {
 		schedule.RevivedBefore = 0
 	} else { // a running request has protected some
-		status, _ := m.store.ColdStatus()
-		schedule.RevivedRound = status.Round
+		schedule.RevivedRound = m.store.Tier().Status().Round
 	}
 	if err := m.store.SaveSweepSchedule(schedule); err != nil {
 		return err

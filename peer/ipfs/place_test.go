@@ -62,17 +62,14 @@ func (p *testPlace) serve() {
 	var serving sync.WaitGroup
 	store := p.store
 	serving.Go(func() {
-		store.ServeCold(ctx, packs.ColdHooks{MayUpload: func(context.Context) error { return nil },
+		store.Tier().Serve(ctx, packs.ColdHooks{MayUpload: func(context.Context) error { return nil },
 			Owner: func(context.Context) (cluster, peer string) { return "cluster", "peer" }})
 	})
 	p.stop = func() { cancel(); serving.Wait() }
 	p.t.Cleanup(p.stop)
 }
 
-func (p *testPlace) status() packs.ColdStatus {
-	status, _ := p.store.ColdStatus()
-	return status
-}
+func (p *testPlace) status() packs.ColdStatus { return p.store.Tier().Status() }
 
 func (p *testPlace) await(what string, done func() bool) {
 	p.t.Helper()

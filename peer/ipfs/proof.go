@@ -121,10 +121,10 @@ func (p *LocalPins) Losses() packs.Losses { return p.store.Losses() }
 // Doubt returns the reason why the node's cold blocks do not count, or nil.
 func (p *LocalPins) Doubt() error { return p.store.doubt() }
 
-// PlaceFails is packs.Store.PlaceFails for the node's store.
+// PlaceFails is packs.Tier.PlaceFails for the node's store.
 func (p *LocalPins) PlaceFails() (fails, lasting bool) {
 	if store, packed := p.store.(packStore); packed {
-		return store.PlaceFails()
+		return store.Tier().PlaceFails()
 	}
 	return false, false
 }

@@ -57,7 +57,7 @@ func (m *packMaintainer) Verify(ctx context.Context, repair, cold bool,
 	asFastAsPossible := func(ctx context.Context, _ int) error { return ctx.Err() }
 	err := m.store.Verify(ctx, asFastAsPossible, func(p packs.Progress) { last = p; report() })
 	if local := last; err == nil && cold && m.store.HasCold() {
-		err = m.store.VerifyCold(ctx, func(p packs.Progress) {
+		err = m.store.Tier().Verify(ctx, func(p packs.Progress) {
 			last = packs.Progress{Checked: local.Checked + p.Checked, Total: local.Total + p.Total}
 			report()
 		})

@@ -70,7 +70,7 @@ func (s packStore) mayMissBlocks() (bool, error) {
 }
 
 func (s packStore) doubt() error {
-	if status, _ := s.ColdStatus(); status.Doubt != nil && s.Stats().Cold > 0 {
+	if status := s.Tier().Status(); status.Doubt != nil && s.Stats().Cold > 0 {
 		return fmt.Errorf("%w: %s", packs.ErrCannotRead, status.Doubt.Error())
 	}
 	return nil

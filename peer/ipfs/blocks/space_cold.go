@@ -62,7 +62,7 @@ func (s *spaceLimiter) free() (free, total int64, err error) {
 	stats := s.stats
 	s.mu.Unlock()
 	limit, _ := s.coldLimit()
-	draining := s.store.Draining() && free+stats.Kept-stats.Staying >= drainingPacks*s.packSize
+	draining := s.store.Tier().Draining() && free+stats.Kept-stats.Staying >= drainingPacks*s.packSize
 	if left := limit - stats.Held(); draining || left < free {
 		return left, limit, nil
 	}
@@ -71,7 +71,7 @@ func (s *spaceLimiter) free() (free, total int64, err error) {
 
 // whyFilesStay returns the end of the message about a full disk.
 func (s *spaceLimiter) whyFilesStay() string {
-	if status, _ := s.store.ColdStatus(); status.Doubt != nil || status.Failure != nil {
+	if status := s.store.Tier().Status(); status.Doubt != nil || status.Failure != nil {
 		return `; packs cannot move to storage.cold, and "underlay status" says why`
 	}
 	return ""

@@ -27,13 +27,13 @@ func openColdIn(t *testing.T, place cold.Options, limits Limits, mayUpload error
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		s.ServeCold(ctx, packs.ColdHooks{MayUpload: func(context.Context) error { return mayUpload },
+		s.Tier().Serve(ctx, packs.ColdHooks{MayUpload: func(context.Context) error { return mayUpload },
 			Owner: func(context.Context) (string, string) { return "cluster", "peer" }})
 	})
 	t.Cleanup(func() { stop(); running.Wait(); _ = s.Close() })
 	testkit.Eventually(t, time.Minute, "the first round", func() bool {
-		status, _ := s.ColdStatus()
-		return status.Failure != nil || s.UsesPlace()
+		status := s.Tier().Status()
+		return status.Failure != nil || s.Tier().UsesPlace()
 	})
 	return s
 }

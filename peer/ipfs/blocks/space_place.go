@@ -16,7 +16,7 @@ import (
 // not lower it.
 func (s *Store) Capacity() (bytes int64, ok bool) {
 	limit, _ := s.ColdLimit()
-	return limit, s.UsesPlace()
+	return limit, s.Tier().UsesPlace()
 }
 
 // ColdLimit returns the limit on kept blocks, and whether the place's space lowers it.
@@ -33,7 +33,7 @@ func (s *spaceLimiter) coldLimit() (bytes int64, byPlace bool) {
 // updatePlaceLimit computes placeLimit from the disk's free space. The caller holds mu, and has
 // just updated stats.
 func (s *spaceLimiter) updatePlaceLimit(diskFree int64) error {
-	room, uploaded := s.store.PlaceRoom()
+	room, uploaded := s.store.Tier().Room()
 	if !room.Limited {
 		s.placeLimit.Store(0)
 		return nil

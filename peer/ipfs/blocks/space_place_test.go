@@ -51,7 +51,7 @@ func TestTheVolumeBoundsAStoreWithColdPacks(t *testing.T) {
 	var refusal error
 	testkit.Eventually(t, time.Minute, "a full place", func() bool {
 		_, refusal = fill(t, s)
-		status, _ := s.ColdStatus()
+		status := s.Tier().Status()
 		return errors.Is(status.Failure, folder.ErrFull)
 	})
 	if !errors.Is(refusal, ErrFull) || !strings.Contains(refusal.Error(), "volume") {
@@ -67,7 +67,7 @@ func TestTheVolumeBoundsAStoreWithColdPacks(t *testing.T) {
 
 	volume.size.Store(10 * volumeSize)
 	testkit.Eventually(t, time.Minute, "room on the larger volume", func() bool {
-		status, _ := s.ColdStatus()
+		status := s.Tier().Status()
 		free, _ := s.FreeSpace()
 		return status.Failure == nil && free > 5*volumeSize
 	})

@@ -25,7 +25,7 @@ func TestBlocksThatStayDamagedDoNotBlockOthers(t *testing.T) {
 	key := d.objects("packs")[0]
 	content, _ := d.bucket.Get(key)
 	d.bucket.Put(key, make([]byte, len(content)))
-	testkit.Must(t, d.VerifyCold(t.Context(), func(Progress) {}))
+	testkit.Must(t, d.Tier().Verify(t.Context(), func(Progress) {}))
 	last := slices.MaxFunc(all, func(a, b Block) int { return bytes.Compare(a.Hash, b.Hash) })
 	mended := make([]byte, len(content))
 	copy(mended[bytes.Index(content, last.Data):], last.Data)
@@ -78,7 +78,7 @@ func TestDamageNeedsTwoWrongAnswers(t *testing.T) {
 	})
 	want(t, d.Store, all, len(all), "after one wrong answer")
 	d.bucket.Put(key, damaged)
-	testkit.Must(t, d.VerifyCold(t.Context(), func(Progress) {}))
+	testkit.Must(t, d.Tier().Verify(t.Context(), func(Progress) {}))
 	if missing := d.Stats().Missing; missing != 1 {
 		t.Errorf("verify has found %d damaged blocks", missing)
 	}

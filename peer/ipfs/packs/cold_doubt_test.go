@@ -58,7 +58,7 @@ func TestAFailingPlaceIsInDoubtAndLosesNothing(t *testing.T) {
 				mend := c.strike(d)
 				checkDoubt(t, d, all[0], losses)
 				time.Sleep(d.cold.probeEvery())
-				if fails, lasting := d.PlaceFails(); !fails || !lasting {
+				if fails, lasting := d.Tier().PlaceFails(); !fails || !lasting {
 					t.Errorf("a probe later the place fails: %t, lastingly: %t", fails, lasting)
 				}
 				mend()
@@ -81,13 +81,13 @@ func TestANewFailureIsNotLasting(t *testing.T) {
 		for range 2 {
 			testkit.Must(t, os.Rename(place, place+".away"))
 			d.probes(1)
-			if fails, lasting := d.PlaceFails(); !fails || lasting {
+			if fails, lasting := d.Tier().PlaceFails(); !fails || lasting {
 				t.Errorf("at first the place fails: %t, lastingly: %t", fails, lasting)
 			}
 			time.Sleep(d.cold.probeEvery())
 			testkit.Must(t, os.Rename(place+".away", place))
 			d.probes(1)
-			if fails, _ := d.PlaceFails(); fails {
+			if fails, _ := d.Tier().PlaceFails(); fails {
 				t.Errorf("afterwards: %+v", d.status())
 			}
 		}
@@ -107,7 +107,7 @@ func checkDoubt(t *testing.T, d *coldDisk, cold Block, before Losses) {
 	put(t, d.Store, Kept, fresh...)
 	_, coldErr := d.Keep(cold.Hash)
 	_, freshErr := d.Keep(fresh[0].Hash)
-	if !errors.Is(coldErr, ErrCannotRead) || freshErr != nil || d.Intact() || d.Draining() ||
+	if !errors.Is(coldErr, ErrCannotRead) || freshErr != nil || d.Intact() || d.Tier().Draining() ||
 		d.Reachable() != nil || d.Losses() != (Losses{before.Listed + 1, before.Unlisted}) {
 		t.Errorf("in doubt: %v, %v, %+v, %+v", coldErr, freshErr, d.Losses(), d.status())
 	}
@@ -222,7 +222,7 @@ func TestNoFileGoesWhileThePlaceIsUnfit(t *testing.T) {
 					t.Errorf("a write to the full disk, after %s: %v", time.Since(began), err)
 				}
 				if failure := fmt.Sprint(d.status().Failure); !strings.Contains(failure, named) ||
-					d.cold.sum().cold > 0 || d.Draining() {
+					d.cold.sum().cold > 0 || d.Tier().Draining() {
 					t.Errorf("%+v", d.status())
 				}
 				d.bucket.Intercept(nil)
@@ -251,7 +251,7 @@ func fillDisk(t *testing.T, d *coldDisk, room int64) []Block {
 func serve(t *testing.T, d *coldDisk) {
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { d.ServeCold(ctx, testHooks()) })
+	running.Go(func() { d.Tier().Serve(ctx, testHooks()) })
 	t.Cleanup(func() { stop(); running.Wait() })
 	synctest.Wait()
 }

@@ -115,7 +115,7 @@ func (d *coldDisk) uploadNext(ctx context.Context) (bool, error) { return d.cold
 func (d *coldDisk) coolNext(ctx context.Context) (bool, error) { return d.cold.coolNext(ctx) }
 
 // matching returns the packs with an object whose records match.
-func (c *coldTier) matching(matches func(*pack) bool) []tierEntry {
+func (c *Tier) matching(matches func(*pack) bool) []tierEntry {
 	return c.packs.matching(func(e tierEntry) bool { return matches(&pack{packRecord: e.packRecord}) })
 }
 
@@ -157,10 +157,7 @@ func (d *coldDisk) forgetSeen() {
 	}
 }
 
-func (d *coldDisk) status() ColdStatus {
-	status, _ := d.ColdStatus()
-	return status
-}
+func (d *coldDisk) status() ColdStatus { return d.Tier().Status() }
 
 func (d *coldDisk) probes(n int) {
 	for range n {

@@ -71,7 +71,7 @@ func (m *placeModel) readWrongly(d *modelDisk) {
 		}
 	}
 	if m.random.IntN(3) == 0 {
-		_ = d.VerifyCold(m.t.Context(), func(Progress) {})
+		_ = d.Tier().Verify(m.t.Context(), func(Progress) {})
 	}
 }
 

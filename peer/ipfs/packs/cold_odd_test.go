@@ -19,7 +19,7 @@ func (d *coldDisk) serveLoops() {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		d.ServeCold(d.t.Context(), testHooks())
+		d.Tier().Serve(d.t.Context(), testHooks())
 	}()
 	d.t.Cleanup(func() { <-done })
 }

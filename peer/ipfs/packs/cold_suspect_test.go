@@ -45,7 +45,7 @@ func (d *coldDisk) damage(all ...Block) {
 func (d *coldDisk) verifyAll() {
 	d.t.Helper()
 	testkit.Must(d.t, d.Verify(d.t.Context(), noThrottle, func(Progress) {}))
-	testkit.Must(d.t, d.VerifyCold(d.t.Context(), func(Progress) {}))
+	testkit.Must(d.t, d.Tier().Verify(d.t.Context(), func(Progress) {}))
 }
 
 // proxyOf sends requests to a bucket through a proxy with the current fault.

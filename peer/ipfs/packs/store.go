@@ -59,8 +59,8 @@ type Store struct {
 	files     *lru.Cache[uint32, *os.File] // for reads
 	firstPack uint32                       // the number of this process's first pack
 
-	fullAt int64     // the length of a full pack
-	cold   *coldTier // nil without Options.Cold; Store uses only its methods
+	fullAt int64 // the length of a full pack
+	cold   *Tier // nil without Options.Cold; Store uses only its methods
 
 	packBuffers sync.Pool // of *[]byte, for whole packs
 

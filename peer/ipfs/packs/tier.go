@@ -22,13 +22,14 @@ import (
 // tier_delete.go frees it. tier_read.go reads blocks. After damage, tier_suspect.go makes writes
 // wary, and tier_recheck.go asks for the lost blocks again.
 
-// coldTier keeps full packs in a place. It owns their objects and their states, and sends all
-// requests. The local store owns the files and the index.
+// Tier keeps full packs in a place. It owns their objects and their states, and sends all
+// requests. The local store owns the files and the index. The exported methods accept a nil Tier,
+// which is that of a store without a place.
 //
 // Each field has at most one lock. An entry must also agree with the files and the index, so the
 // tier decides and records a transition as one step, under local.lock. The local store calls the
 // tier under that lock too. The tier therefore never calls local under a mutex of its own.
-type coldTier struct {
+type Tier struct {
 	// These never change after the start.
 	opts   ColdOptions
 	local  localStore
@@ -129,12 +130,12 @@ type coldLoss struct {
 }
 
 // openTier returns the tier of the store in o.Dir, without any pack. It sends no request.
-func openTier(o Options, local localStore, step func()) (*coldTier, error) {
+func openTier(o Options, local localStore, step func()) (*Tier, error) {
 	store, err := o.Cold.Place.Open(o.Dir)
 	if err != nil {
 		return nil, err
 	}
-	c := &coldTier{opts: *o.Cold, local: local, store: store, logger: o.Logger, volume: o.Volume,
+	c := &Tier{opts: *o.Cold, local: local, store: store, logger: o.Logger, volume: o.Volume,
 		step: step, delay: RetiredRounds, quiet: RetiredRounds, packs: newPackTable(),
 		listing: make(chan struct{}, 1), uploadNow: make(chan struct{}, 1),
 		coolNow: make(chan struct{}, 1), probeNow: make(chan struct{}, 1)}
@@ -145,11 +146,11 @@ func openTier(o Options, local localStore, step func()) (*coldTier, error) {
 }
 
 // lifetime returns a context that ends when the tier is closed.
-func (c *coldTier) lifetime() context.Context { return c.ctx }
+func (c *Tier) lifetime() context.Context { return c.ctx }
 
 // The local store calls the methods below with or without a place, so they accept a nil receiver.
 
-func (c *coldTier) close() {
+func (c *Tier) close() {
 	if c != nil {
 		c.stop()
 		c.store.Close()
@@ -157,7 +158,7 @@ func (c *coldTier) close() {
 }
 
 // wake makes the loops look for packs to upload, and for files to delete.
-func (c *coldTier) wake() {
+func (c *Tier) wake() {
 	if c != nil {
 		syncs.Notify(c.uploadNow)
 		syncs.Notify(c.coolNow)
@@ -165,7 +166,7 @@ func (c *coldTier) wake() {
 }
 
 // entry returns the entry of a pack.
-func (c *coldTier) entry(number uint32) tierEntry {
+func (c *Tier) entry(number uint32) tierEntry {
 	if c == nil {
 		return tierEntry{number: number}
 	}
@@ -173,7 +174,7 @@ func (c *coldTier) entry(number uint32) tierEntry {
 }
 
 // entryAt returns the entry of the pack that has a copy of a block. A cached copy takes no lock.
-func (c *coldTier) entryAt(at location) tierEntry {
+func (c *Tier) entryAt(at location) tierEntry {
 	if at.class != Kept {
 		return tierEntry{number: at.pack}
 	}
@@ -181,17 +182,17 @@ func (c *coldTier) entryAt(at location) tierEntry {
 }
 
 // isCold reports whether a copy of a block is in a pack without a file.
-func (c *coldTier) isCold(at location) bool { return c.entryAt(at).state.isCold() }
+func (c *Tier) isCold(at location) bool { return c.entryAt(at).state.isCold() }
 
 // numbersIn returns the packs in some states, oldest first.
-func (c *coldTier) numbersIn(states ...packState) []uint32 {
+func (c *Tier) numbersIn(states ...packState) []uint32 {
 	if c == nil {
 		return nil
 	}
 	return c.packs.numbersIn(states...)
 }
 
-func (c *coldTier) sum() coldTotals {
+func (c *Tier) sum() coldTotals {
 	if c == nil {
 		return coldTotals{}
 	}
@@ -199,7 +200,7 @@ func (c *coldTier) sum() coldTotals {
 }
 
 // noteLive records the live bytes of a pack. The local store is locked.
-func (c *coldTier) noteLive(number uint32, live int64) {
+func (c *Tier) noteLive(number uint32, live int64) {
 	if c.entry(number).state.hasObject() {
 		c.packs.change(number, func(e *tierEntry) { e.live = live })
 	}
@@ -207,35 +208,35 @@ func (c *coldTier) noteLive(number uint32, live int64) {
 
 // endRetirement records that a new index has the swept blocks of a pack again. The local store is
 // locked.
-func (c *coldTier) endRetirement(number uint32) {
+func (c *Tier) endRetirement(number uint32) {
 	if c.entry(number).state.hasObject() {
 		c.packs.change(number, func(e *tierEntry) { e.retiredAt = 0 })
 	}
 }
 
 // noteFileGone ends a pack that had nothing but its file. The local store is locked.
-func (c *coldTier) noteFileGone(number uint32) {
+func (c *Tier) noteFileGone(number uint32) {
 	if state := c.entry(number).state; state == packUploading || state == packStaying {
 		c.packs.become(number, packGone)
 	}
 }
 
 // noteRevival counts an event that calls for a collection.
-func (c *coldTier) noteRevival() {
+func (c *Tier) noteRevival() {
 	if c.sum().packs > 0 {
 		c.revivals.Add(1)
 	}
 }
 
 // noteDeleted wakes the writers that wait for a local file to go.
-func (c *coldTier) noteDeleted() {
+func (c *Tier) noteDeleted() {
 	if c != nil {
 		c.deleted.Add(1)
 		c.changed.Wake()
 	}
 }
 
-func (c *coldTier) deletedFiles() int64 {
+func (c *Tier) deletedFiles() int64 {
 	if c == nil {
 		return 0
 	}

@@ -18,7 +18,7 @@ var errExpires = errors.New("the bucket has a rule that deletes objects after a 
 
 // coolNext deletes the oldest uploaded file, if kept blocks take half of the disk's space or a
 // writer waits. It reports whether there was one.
-func (c *coldTier) coolNext(ctx context.Context) (bool, error) {
+func (c *Tier) coolNext(ctx context.Context) (bool, error) {
 	free, err := c.opts.DiskFree()
 	if err != nil {
 		return false, err
@@ -37,7 +37,7 @@ func (c *coldTier) coolNext(ctx context.Context) (bool, error) {
 }
 
 // cool makes a pack cold.
-func (c *coldTier) cool(ctx context.Context, number uint32) error {
+func (c *Tier) cool(ctx context.Context, number uint32) error {
 	o := c.packs.get(number).object
 	listed, err := c.listedBlocks(ctx, number)
 	if err != nil || o == nil {
@@ -62,7 +62,7 @@ func (c *coldTier) cool(ctx context.Context, number uint32) error {
 }
 
 // readBack reads the last block of an object, which shows that it is whole and readable.
-func (c *coldTier) readBack(ctx context.Context, number uint32, o *object,
+func (c *Tier) readBack(ctx context.Context, number uint32, o *object,
 	listed []packEntry) error {
 	last := packEntry{at: location{pack: number, length: uint32(len(header)),
 		sum: checksum([]byte(header))}}
@@ -90,13 +90,13 @@ func (c *coldTier) readBack(ctx context.Context, number uint32, o *object,
 }
 
 // deleteEmptyFile deletes the local file of an uploaded pack, if the index has no block in it.
-func (c *coldTier) deleteEmptyFile(number uint32) error {
+func (c *Tier) deleteEmptyFile(number uint32) error {
 	return c.deleteFile(number, func(e tierEntry) bool { return e.live <= 0 })
 }
 
 // deleteFile deletes the local file of an uploaded pack, if allowed agrees at the last moment. The
 // index on the disk first learns all about the pack, because recovery reads only local files.
-func (c *coldTier) deleteFile(number uint32, allowed func(tierEntry) bool) error {
+func (c *Tier) deleteFile(number uint32, allowed func(tierEntry) bool) error {
 	if uploaded, err := c.saveUploaded(number); !uploaded || err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (c *coldTier) deleteFile(number uint32, allowed func(tierEntry) bool) error
 }
 
 // saveUploaded stores the records of a pack, if that is still uploaded.
-func (c *coldTier) saveUploaded(number uint32) (uploaded bool, err error) {
+func (c *Tier) saveUploaded(number uint32) (uploaded bool, err error) {
 	s, unlock := c.local.lock()
 	defer unlock()
 	if c.packs.get(number).state != packUploaded {
@@ -124,7 +124,7 @@ func (c *coldTier) saveUploaded(number uint32) (uploaded bool, err error) {
 }
 
 // beginDeletion makes a pack cold, if that is still uploaded and allowed agrees.
-func (c *coldTier) beginDeletion(number uint32, allowed func(tierEntry) bool) bool {
+func (c *Tier) beginDeletion(number uint32, allowed func(tierEntry) bool) bool {
 	s, unlock := c.local.lock()
 	defer unlock()
 	if e := c.packs.get(number); e.state != packUploaded || !allowed(e) {
@@ -136,7 +136,7 @@ func (c *coldTier) beginDeletion(number uint32, allowed func(tierEntry) bool) bo
 }
 
 // markCold makes reads of an uploaded pack use its object. The caller removes the file.
-func (c *coldTier) markCold(s lockedStore, number uint32) {
+func (c *Tier) markCold(s lockedStore, number uint32) {
 	record, _ := s.fileOf(number)
 	c.packs.change(number, func(e *tierEntry) {
 		e.become(packCold)
@@ -150,7 +150,7 @@ func (c *coldTier) markCold(s lockedStore, number uint32) {
 
 // awaitDisk waits until more than so many local files have gone. It returns false as soon as that
 // cannot be expected.
-func (c *coldTier) awaitDisk(ctx context.Context, deleted int64) bool {
+func (c *Tier) awaitDisk(ctx context.Context, deleted int64) bool {
 	c.waiting.Add(1)
 	defer c.waiting.Add(-1)
 	for {
@@ -175,7 +175,7 @@ func (c *coldTier) awaitDisk(ctx context.Context, deleted int64) bool {
 }
 
 // expectsDeletion reports whether a local file will go, if the place keeps working.
-func (c *coldTier) expectsDeletion() bool {
+func (c *Tier) expectsDeletion() bool {
 	h := c.currentHealth()
 	unproven := !h.proven && h.failures[renewing] != nil
 	if !h.serving || !h.trusted() || unproven || h.failures[cooling] != nil {
@@ -189,19 +189,21 @@ func (c *coldTier) expectsDeletion() bool {
 	return uploads && waiting > 0 || len(uploaded) > 0 || c.deleting.Load() > 0
 }
 
-// draining is Store.Draining.
-func (c *coldTier) draining() bool {
-	if !c.usesPlace() || c.store.Expires() || c.room().Unknown {
+// Draining reports whether local files go when their space is needed, so that the disk does not
+// bound the kept blocks.
+func (c *Tier) Draining() bool {
+	if !c.UsesPlace() || c.store.Expires() || c.room().Unknown {
 		return false
 	}
 	h := c.currentHealth()
 	return h.trusted() && errors.Join(h.failures[:tending]...) == nil
 }
 
-func (c *coldTier) usesPlace() bool { return c.store.InUse() }
+// UsesPlace reports whether the store has ever written to its place.
+func (c *Tier) UsesPlace() bool { return c != nil && c.store.InUse() }
 
 // diskHasRoom reports whether the disk takes more kept blocks.
-func (c *coldTier) diskHasRoom() bool {
+func (c *Tier) diskHasRoom() bool {
 	free, _ := c.opts.DiskFree()
 	return free > 0
 }

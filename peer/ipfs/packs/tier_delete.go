@@ -30,7 +30,7 @@ const (
 )
 
 // retire notes in which round cold packs have become empty.
-func (c *coldTier) retire(round uint64) error {
+func (c *Tier) retire(round uint64) error {
 	outdated := c.packs.matching(func(e tierEntry) bool {
 		return e.state.isCold() && (e.isEmptyCold() != (e.retiredAt != 0) || e.retiredAt > round+1)
 	})
@@ -53,7 +53,7 @@ func (c *coldTier) retire(round uint64) error {
 }
 
 // deleteRetired deletes the objects that no disk needs any more.
-func (c *coldTier) deleteRetired(ctx context.Context) error {
+func (c *Tier) deleteRetired(ctx context.Context) error {
 	rounds := c.store.Rounds()
 	if err := c.retire(rounds.Count); err != nil || rounds.Quiet < c.quiet {
 		return err
@@ -91,7 +91,7 @@ func (c *coldTier) deleteRetired(ctx context.Context) error {
 
 // doom makes sure that nothing will point into a pack again, and returns the name of its object. It
 // returns "" if the pack is no longer due.
-func (c *coldTier) doom(ctx context.Context, number uint32,
+func (c *Tier) doom(ctx context.Context, number uint32,
 	due func(tierEntry) bool) (name string, err error) {
 	loops.Of(ctx).Advance()
 	blocks, err := c.listedBlocks(ctx, number)
@@ -115,7 +115,7 @@ func (c *coldTier) doom(ctx context.Context, number uint32,
 
 // doomObject forgets the object of a pack that still matches, and returns its name, or "". The
 // object will be deleted, and no listing takes it in meanwhile.
-func (c *coldTier) doomObject(number uint32,
+func (c *Tier) doomObject(number uint32,
 	matches func(tierEntry) bool) (name string, err error) {
 	err = c.forgetObject(number, matches, func(o *object, list string) error {
 		name = o.name
@@ -130,7 +130,7 @@ func (c *coldTier) doomObject(number uint32,
 
 // discardObject dooms a damaged object if its pack has a file, which is then uploaded again. That
 // needs no delay: the earlier snapshots of this disk have the file too.
-func (c *coldTier) discardObject(number uint32, o *object) error {
+func (c *Tier) discardObject(number uint32, o *object) error {
 	name, err := c.doomObject(number, func(e tierEntry) bool {
 		return e.object == o && e.state == packUploaded
 	})
@@ -141,12 +141,12 @@ func (c *coldTier) discardObject(number uint32, o *object) error {
 	return err
 }
 
-func (c *coldTier) doomedPath(name string) string {
+func (c *Tier) doomedPath(name string) string {
 	return filepath.Join(c.store.Dir(), name+doomedSuffix)
 }
 
 // deleteObject deletes a doomed object.
-func (c *coldTier) deleteObject(ctx context.Context, name string) error {
+func (c *Tier) deleteObject(ctx context.Context, name string) error {
 	loops.Of(ctx).Advance()
 	unlock, err := c.lockListing(ctx)
 	if err != nil {
@@ -169,7 +169,7 @@ func (c *coldTier) deleteObject(ctx context.Context, name string) error {
 }
 
 // deleteLeftovers deletes what interrupted uploads have left: lists without a pack.
-func (c *coldTier) deleteLeftovers(ctx context.Context) error {
+func (c *Tier) deleteLeftovers(ctx context.Context) error {
 	unlock, err := c.lockListing(ctx)
 	if err != nil {
 		return err
@@ -197,7 +197,7 @@ func (c *coldTier) deleteLeftovers(ctx context.Context) error {
 
 // rewriteWasteful moves the live blocks out of the cold packs that are half waste. New packs take
 // them, and are uploaded in turn. It stops at a deadline, or when the disk is short of space.
-func (c *coldTier) rewriteWasteful(ctx context.Context, deadline time.Time) error {
+func (c *Tier) rewriteWasteful(ctx context.Context, deadline time.Time) error {
 	wasteful := func(e tierEntry) bool { return e.isNeededCold() && e.wastes(coldWaste) }
 	stopped := false
 	return eachObject(ctx, c.packs.matching(wasteful), func(e tierEntry) error {
@@ -217,7 +217,7 @@ func (c *coldTier) rewriteWasteful(ctx context.Context, deadline time.Time) erro
 }
 
 // awaitRoomForPack reports whether the disk takes a pack. It waits for uploads like a writer.
-func (c *coldTier) awaitRoomForPack(ctx context.Context) bool {
+func (c *Tier) awaitRoomForPack(ctx context.Context) bool {
 	for {
 		deleted := c.deletedFiles()
 		free, err := c.opts.DiskFree()

@@ -21,7 +21,7 @@ import (
 // blocks are neither lost nor count as copies.
 
 // changePlace is setHealth for a change that may begin or end a doubt.
-func (c *coldTier) changePlace(change func(*placeHealth)) {
+func (c *Tier) changePlace(change func(*placeHealth)) {
 	_, unlock := c.local.lock() // so that no file goes meanwhile
 	defer unlock()
 	var was, now placeHealth
@@ -42,12 +42,12 @@ func (c *coldTier) changePlace(change func(*placeHealth)) {
 }
 
 // beginDoubt puts the place in doubt, or gives a doubt a new cause.
-func (c *coldTier) beginDoubt(cause error) {
+func (c *Tier) beginDoubt(cause error) {
 	c.changePlace(func(h *placeHealth) { h.noteDoubt(cause) })
 }
 
 // doubtAbout returns ErrCannotRead for a cold copy while the place is in doubt. c may be nil.
-func (c *coldTier) doubtAbout(at location) error {
+func (c *Tier) doubtAbout(at location) error {
 	if !c.isCold(at) {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (e doubtError) Error() string { return ErrCannotRead.Error() + ": " + e.why
 func (e doubtError) Unwrap() error { return ErrCannotRead }
 
 // intact reports whether all cold blocks count as copies. c may be nil.
-func (c *coldTier) intact() bool {
+func (c *Tier) intact() bool {
 	if c == nil {
 		return true
 	}
@@ -76,7 +76,7 @@ func (c *coldTier) intact() bool {
 
 // probe finds out whether the place works, and lists it if that is due. Only one goroutine calls
 // it.
-func (c *coldTier) probe(ctx context.Context) error {
+func (c *Tier) probe(ctx context.Context) error {
 	err := c.readAny(ctx)
 	h := c.currentHealth()
 	// Archived objects stay so for hours, and a listing may take a hundred requests.
@@ -101,7 +101,7 @@ func (c *coldTier) probe(ctx context.Context) error {
 }
 
 // readAny reads and compares the header of some object. A store without one lists its tokens.
-func (c *coldTier) readAny(ctx context.Context) (err error) {
+func (c *Tier) readAny(ctx context.Context) (err error) {
 	const maxTries = 3 // one damaged object is no outage
 	some := c.packs.someLiveObjects(maxTries)
 	if len(some) == 0 {
@@ -125,7 +125,7 @@ func (c *coldTier) readAny(ctx context.Context) (err error) {
 }
 
 // lockListing waits until no listing and no deletion runs.
-func (c *coldTier) lockListing(ctx context.Context) (unlock func(), err error) {
+func (c *Tier) lockListing(ctx context.Context) (unlock func(), err error) {
 	if err := syncs.Send(ctx, c.listing, struct{}{}); err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func (c *coldTier) lockListing(ctx context.Context) (unlock func(), err error) {
 }
 
 // list is Store.ListCold.
-func (c *coldTier) list(ctx context.Context) error {
+func (c *Tier) list(ctx context.Context) error {
 	unlock, err := c.lockListing(ctx)
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (c *coldTier) list(ctx context.Context) error {
 
 // confirmGaps asks for a few objects that a listing has missed. If one exists, the listing is
 // wrong, and proves no loss.
-func (c *coldTier) confirmGaps(ctx context.Context, known []tierEntry,
+func (c *Tier) confirmGaps(ctx context.Context, known []tierEntry,
 	listed map[string]folder.File) error {
 	const asked = 4
 	gaps := slices.DeleteFunc(slices.Clone(known), func(e tierEntry) bool {
@@ -185,7 +185,7 @@ func (c *coldTier) confirmGaps(ctx context.Context, known []tierEntry,
 }
 
 // noteArchived records how many needed packs are archived. Any is a reason for doubt.
-func (c *coldTier) noteArchived(packs int) {
+func (c *Tier) noteArchived(packs int) {
 	c.setHealth(func(h *placeHealth) { h.archived = packs })
 	if packs > 0 {
 		c.beginDoubt(fmt.Errorf("packs in %s are archived; restore them to a class that is read at "+
@@ -204,7 +204,7 @@ type verdict struct {
 
 // judge compares the packs that were uploaded before a listing with it. It returns how many needed
 // ones are archived.
-func (c *coldTier) judge(known []tierEntry, listed map[string]folder.File) (int, error) {
+func (c *Tier) judge(known []tierEntry, listed map[string]folder.File) (int, error) {
 	v := verdict{missing: make(map[*object]bool)}
 	s, unlock := c.local.lock()
 	for _, was := range known {
@@ -234,7 +234,7 @@ func (c *coldTier) judge(known []tierEntry, listed map[string]folder.File) (int,
 }
 
 // judgePack makes a pack absent or cold again, and adds it to v. The local store is locked.
-func (c *coldTier) judgePack(e tierEntry, listed map[string]folder.File, v *verdict) {
+func (c *Tier) judgePack(e tierEntry, listed map[string]folder.File, v *verdict) {
 	file, found := listed[e.object.name]
 	found = found && file.Size == e.object.size
 	needed := e.state.isCold() && e.live > 0
@@ -266,7 +266,7 @@ func (c *coldTier) judgePack(e tierEntry, listed map[string]folder.File, v *verd
 
 // forgetObjects forgets the objects of the matching packs, which have a local file or are empty. If
 // the place has them after all, a listing takes them in.
-func (c *coldTier) forgetObjects(matches func(tierEntry) bool) error {
+func (c *Tier) forgetObjects(matches func(tierEntry) bool) error {
 	defer c.wake()
 	remove := func(_ *object, list string) error { return os.Remove(list) }
 	for _, e := range c.packs.matching(matches) {
@@ -279,7 +279,7 @@ func (c *coldTier) forgetObjects(matches func(tierEntry) bool) error {
 
 // forgetObject forgets the object of a pack that still matches, and has its list removed. A pack
 // with a file is local again, and any other is gone.
-func (c *coldTier) forgetObject(number uint32, matches func(tierEntry) bool,
+func (c *Tier) forgetObject(number uint32, matches func(tierEntry) bool,
 	remove func(o *object, list string) error) error {
 	s, unlock := c.local.lock()
 	defer unlock()

@@ -60,7 +60,7 @@ func TestFilesStayWhileObjectsWouldExpire(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := withRule(t, c.provider, c.rule, c.answer)
 				status, goes := d.status(), c.failure == ""
-				if (d.cold.sum().cold > 0) != goes || d.Draining() != goes ||
+				if (d.cold.sum().cold > 0) != goes || d.Tier().Draining() != goes ||
 					status.Expires != (c.failure == expires) ||
 					!goes && (status.Failure == nil || !strings.Contains(status.Failure.Error(), c.failure)) {
 					t.Errorf("%+v", status)

@@ -13,20 +13,20 @@ import (
 )
 
 // readBlock is readObject for a reader of a cold block, and counts it.
-func (c *coldTier) readBlock(ctx context.Context, o *object, f packEntry) ([]byte, error) {
+func (c *Tier) readBlock(ctx context.Context, o *object, f packEntry) ([]byte, error) {
 	c.reads.Add(1)
 	return c.readObject(ctx, o, f)
 }
 
 // noteCacheHit counts a read of a cold block that its copy in the cache has served.
-func (c *coldTier) noteCacheHit() {
+func (c *Tier) noteCacheHit() {
 	c.reads.Add(1)
 	c.cacheHits.Add(1)
 }
 
 // readIntact reads a block from the object of its pack, and reports whether that has it intact. It
 // marks nothing.
-func (c *coldTier) readIntact(ctx context.Context, at location) (data []byte, ok bool, err error) {
+func (c *Tier) readIntact(ctx context.Context, at location) (data []byte, ok bool, err error) {
 	e := c.entryAt(at)
 	if !e.state.hasObject() || e.state == packAbsent {
 		return nil, false, nil
@@ -39,10 +39,10 @@ func (c *coldTier) readIntact(ctx context.Context, at location) (data []byte, ok
 }
 
 // takesHints reports whether reads ahead may succeed. c may be nil.
-func (c *coldTier) takesHints() bool { return c != nil && c.currentHealth().state != placeDown }
+func (c *Tier) takesHints() bool { return c != nil && c.currentHealth().state != placeDown }
 
 // hint begins to fetch a range for a read that will follow soon.
-func (c *coldTier) hint(r cold.Range) { c.store.Hint(r) }
+func (c *Tier) hint(r cold.Range) { c.store.Hint(r) }
 
 func (o *object) rangeOf(at location) cold.Range {
 	return cold.Range{Name: o.name, Offset: at.offset, Length: at.length}
@@ -50,7 +50,7 @@ func (o *object) rangeOf(at location) cold.Range {
 
 // readObject reads a block from the place. If the object is damaged there, it returns ErrNotFound.
 // That takes two wrong answers, and a right one between them.
-func (c *coldTier) readObject(ctx context.Context, o *object, f packEntry) ([]byte, error) {
+func (c *Tier) readObject(ctx context.Context, o *object, f packEntry) ([]byte, error) {
 	if h := c.currentHealth(); h.state == placeDown { // the reader can ask another member at once
 		return nil, cannotRead(ctx, h.probeFailure)
 	}
@@ -81,7 +81,7 @@ var errWrongBytes = errors.New("the place sends wrong bytes; check any proxy bef
 
 // checkAnswers returns nil unless the place sends wrong bytes for everything. It reads the header
 // of an object, and that of another if the first is wrong. A single object cannot tell.
-func (c *coldTier) checkAnswers(ctx context.Context, o *object) error {
+func (c *Tier) checkAnswers(ctx context.Context, o *object) error {
 	err := c.readHeader(ctx, o)
 	if !errors.Is(err, errWrongBytes) {
 		return err
@@ -96,7 +96,7 @@ func (c *coldTier) checkAnswers(ctx context.Context, o *object) error {
 
 // readHeader reads the first bytes of an object, which are the same in all packs. It skips one, so
 // that a proxy that ignores ranges fails here as it does for blocks.
-func (c *coldTier) readHeader(ctx context.Context, o *object) error {
+func (c *Tier) readHeader(ctx context.Context, o *object) error {
 	want := header[1:]
 	data, _, err := c.store.ReadNow(ctx, o.rangeOf(location{offset: 1, length: uint32(len(want))}))
 	if err == nil && string(data) != want {
@@ -107,7 +107,7 @@ func (c *coldTier) readHeader(ctx context.Context, o *object) error {
 
 // handleDamage handles a damaged block in an object. A pack that has its file is uploaded again. In
 // a cold one the block is marked.
-func (c *coldTier) handleDamage(o *object, f packEntry) error {
+func (c *Tier) handleDamage(o *object, f packEntry) error {
 	c.noteDamage(o)
 	if err := c.discardObject(f.at.pack, o); err != nil {
 		return err
@@ -135,13 +135,13 @@ func isChanged(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, folder.ErrArchived)
 }
 
-func (c *coldTier) listIfChanged(err error) {
+func (c *Tier) listIfChanged(err error) {
 	if isChanged(err) {
 		c.listSoon()
 	}
 }
 
-func (c *coldTier) listSoon() {
+func (c *Tier) listSoon() {
 	c.setHealth(func(h *placeHealth) { h.listingDue = true })
 	c.probeSoon()
 }
@@ -163,7 +163,7 @@ func (o *object) wasSeen() bool {
 const askTimeout = 2 * time.Second
 
 // confirm reports whether a write may rely on an object. It asks the place at most once a minute.
-func (c *coldTier) confirm(o *object) bool {
+func (c *Tier) confirm(o *object) bool {
 	o.asking.Lock()
 	defer o.asking.Unlock()
 	h := c.currentHealth()

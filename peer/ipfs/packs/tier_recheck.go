@@ -85,10 +85,10 @@ func (r *rechecks) take() (damaged []packEntry, latest packEntry) {
 }
 
 // recheckLater has the next rechecks ask for a damaged block first.
-func (c *coldTier) recheckLater(f packEntry) { c.rechecks.noteLoss(f) }
+func (c *Tier) recheckLater(f packEntry) { c.rechecks.noteLoss(f) }
 
 // mayReturn reports whether the damage of a block is too new to be believed. c may be nil.
-func (c *coldTier) mayReturn(hash multihash.Multihash) bool {
+func (c *Tier) mayReturn(hash multihash.Multihash) bool {
 	if c == nil {
 		return false
 	}
@@ -98,7 +98,7 @@ func (c *coldTier) mayReturn(hash multihash.Multihash) bool {
 	return isNew
 }
 
-func (c *coldTier) serveRechecks(ctx context.Context) {
+func (c *Tier) serveRechecks(ctx context.Context) {
 	ctx, loop := loops.Start(ctx, "ask for lost cold blocks", loops.Long)
 	defer loop.Stop()
 	for loop.Sleep(ctx, c.probeEvery(), c.recovered.Next()) {
@@ -109,7 +109,7 @@ func (c *coldTier) serveRechecks(ctx context.Context) {
 }
 
 // recheck asks for some lost copies, and for all if one has returned. Only one goroutine calls it.
-func (c *coldTier) recheck(ctx context.Context) error {
+func (c *Tier) recheck(ctx context.Context) error {
 	if err := c.settle(); err != nil || !c.currentHealth().trusted() {
 		return err
 	}
@@ -128,7 +128,7 @@ func (c *coldTier) recheck(ctx context.Context) error {
 }
 
 // recheckSome asks for the new damaged blocks, or else for one older loss.
-func (c *coldTier) recheckSome(ctx context.Context,
+func (c *Tier) recheckSome(ctx context.Context,
 	thorough bool) (result recheckResult, failures error) {
 	damaged, latest := c.rechecks.take()
 	for _, ask := range []func() (recheckResult, error){
@@ -158,7 +158,7 @@ func (c *coldTier) recheckSome(ctx context.Context,
 }
 
 // recheckNextBlock gives the next damaged block its turn.
-func (c *coldTier) recheckNextBlock(ctx context.Context) (recheckResult, error) {
+func (c *Tier) recheckNextBlock(ctx context.Context) (recheckResult, error) {
 	damaged, next, err := c.local.damagedCopies(c.rechecks.after, recheckBatch)
 	if err == nil && len(damaged) == 0 && next == nil && c.rechecks.after != nil {
 		damaged, next, err = c.local.damagedCopies(nil, recheckBatch)
@@ -172,7 +172,7 @@ func (c *coldTier) recheckNextBlock(ctx context.Context) (recheckResult, error) 
 }
 
 // recheckAllBlocks asks for all damaged blocks.
-func (c *coldTier) recheckAllBlocks(ctx context.Context) error {
+func (c *Tier) recheckAllBlocks(ctx context.Context) error {
 	damaged, _, err := c.local.damagedCopies(nil, math.MaxInt)
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (c *coldTier) recheckAllBlocks(ctx context.Context) error {
 }
 
 // recheckBlocks asks for some damaged blocks.
-func (c *coldTier) recheckBlocks(ctx context.Context, damaged []packEntry) (recheckResult, error) {
+func (c *Tier) recheckBlocks(ctx context.Context, damaged []packEntry) (recheckResult, error) {
 	var results [recheckers]recheckResult
 	var workers errgroup.Group
 	share := (len(damaged) + recheckers - 1) / recheckers
@@ -204,7 +204,7 @@ func (c *coldTier) recheckBlocks(ctx context.Context, damaged []packEntry) (rech
 }
 
 // recheckPack asks for the object of an absent pack. Only a listing changes the pack's state.
-func (c *coldTier) recheckPack(ctx context.Context, number uint32) (recheckResult, error) {
+func (c *Tier) recheckPack(ctx context.Context, number uint32) (recheckResult, error) {
 	e := c.packs.get(number)
 	if e.state != packAbsent || e.live <= 0 {
 		return notAsked, nil
@@ -216,7 +216,7 @@ func (c *coldTier) recheckPack(ctx context.Context, number uint32) (recheckResul
 }
 
 // exists reports whether the place has an object in its right size.
-func (c *coldTier) exists(ctx context.Context, o *object) (bool, error) {
+func (c *Tier) exists(ctx context.Context, o *object) (bool, error) {
 	file, err := c.store.Stat(ctx, o.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -225,13 +225,13 @@ func (c *coldTier) exists(ctx context.Context, o *object) (bool, error) {
 }
 
 // probeSoon has the place probed, even if it has just answered a recheck.
-func (c *coldTier) probeSoon() {
+func (c *Tier) probeSoon() {
 	c.rechecks.answered.Store(false)
 	syncs.Notify(c.probeNow)
 }
 
 // isProbeNeeded reports whether a probe may find out more than the last recheck.
-func (c *coldTier) isProbeNeeded() bool {
+func (c *Tier) isProbeNeeded() bool {
 	h := c.currentHealth()
 	return !c.rechecks.answered.Swap(false) || !h.trusted() || h.failedProbes > 0 || h.listingDue
 }

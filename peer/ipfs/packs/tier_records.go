@@ -24,7 +24,7 @@ const doomedSuffix = ".doomed"
 // startTimeout bounds how long a start waits for the place.
 const startTimeout = 5 * time.Second
 
-func (c *coldTier) listPath(number uint32, o *object) string {
+func (c *Tier) listPath(number uint32, o *object) string {
 	return filepath.Join(c.store.Dir(), coldListName(number, o))
 }
 
@@ -40,7 +40,7 @@ func parseColdListName(file string) (number uint32, o *object, ok bool) {
 
 // load enters the packs that have a list, and attaches the store to its place. matchFile returns
 // the state of such a pack, given the size of its object.
-func (c *coldTier) load(matchFile func(number uint32, size int64) (packState, error)) error {
+func (c *Tier) load(matchFile func(number uint32, size int64) (packState, error)) error {
 	files, err := os.ReadDir(c.store.Dir())
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (e tierEntry) setColdRecord(b database.Batch) error {
 }
 
 // applyRecords gives a pack its records from the index, after load. It returns the new entry.
-func (c *coldTier) applyRecords(number uint32, record packRecord, r coldRecord) tierEntry {
+func (c *Tier) applyRecords(number uint32, record packRecord, r coldRecord) tierEntry {
 	o := c.packs.get(number).object
 	if o == nil {
 		if r.Stays {
@@ -123,7 +123,7 @@ func (c *coldTier) applyRecords(number uint32, record packRecord, r coldRecord) 
 
 // indexAgain adds the blocks of cold packs to an index that is older than their lists. c may be
 // nil without packs.
-func (c *coldTier) indexAgain(unindexed []uint32) error {
+func (c *Tier) indexAgain(unindexed []uint32) error {
 	for _, number := range unindexed {
 		blocks, err := c.listedBlocks(c.ctx, number)
 		if err == nil {
@@ -137,7 +137,7 @@ func (c *coldTier) indexAgain(unindexed []uint32) error {
 }
 
 // checkPlace begins in doubt, unless the place is as this disk has left it.
-func (c *coldTier) checkPlace() {
+func (c *Tier) checkPlace() {
 	if c.revivals.Load() > 0 { // only the old index knew which packs are absent
 		c.beginDoubt(errors.New("the place is not listed yet after a rebuild of the index"))
 		return
@@ -150,7 +150,7 @@ func (c *coldTier) checkPlace() {
 }
 
 // readList reads the local copy of the list of an uploaded pack.
-func (c *coldTier) readList(number uint32) (blocks []packEntry, covers int64, err error) {
+func (c *Tier) readList(number uint32) (blocks []packEntry, covers int64, err error) {
 	o := c.packs.get(number).object
 	if o == nil {
 		return nil, 0, fs.ErrNotExist
@@ -165,7 +165,7 @@ func (c *coldTier) readList(number uint32) (blocks []packEntry, covers int64, er
 
 // listedBlocks returns the blocks of an uploaded pack. It replaces a damaged list from the place.
 // A pack whose object has gone has none.
-func (c *coldTier) listedBlocks(ctx context.Context, number uint32) ([]packEntry, error) {
+func (c *Tier) listedBlocks(ctx context.Context, number uint32) ([]packEntry, error) {
 	o := c.packs.get(number).object
 	if o == nil {
 		return nil, nil
@@ -186,6 +186,6 @@ func (c *coldTier) listedBlocks(ctx context.Context, number uint32) ([]packEntry
 }
 
 // saveList stores the list of an uploaded pack durably.
-func (c *coldTier) saveList(number uint32, o *object, list []byte) error {
+func (c *Tier) saveList(number uint32, o *object, list []byte) error {
 	return c.volume.Write(func() error { return disk.WritePrivate(c.listPath(number, o), list) })
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/cold"
 )
 
-// PlaceRoom returns the room for further packs, and the bytes of the live blocks that the place has
+// Room returns the room for further packs, and the bytes of the live blocks that the place has
 // already. It sends no request. The room is not limited before the store uses a place.
-func (s *Store) PlaceRoom() (room cold.Room, uploaded int64) {
-	if !s.UsesPlace() {
+func (c *Tier) Room() (room cold.Room, uploaded int64) {
+	if !c.UsesPlace() {
 		return cold.Room{}, 0
 	}
-	return s.cold.room(), s.cold.sum().live
+	return c.room(), c.sum().live
 }
 
 // room believes a refusal more than a measurement, because a quota may show in no size.
-func (c *coldTier) room() cold.Room {
+func (c *Tier) room() cold.Room {
 	room, h := c.store.Room(c.reserve()), c.currentHealth()
 	if errors.Is(errors.Join(h.failures[renewing], h.failures[uploading]), folder.ErrFull) {
 		room.Limited, room.Bytes = true, 0
@@ -25,6 +25,6 @@ func (c *coldTier) room() cold.Room {
 	return room
 }
 
-func (c *coldTier) reserve() cold.Reserve {
+func (c *Tier) reserve() cold.Reserve {
 	return cold.Reserve{PackSize: c.opts.PackSize, Retired: c.sum().retired}
 }

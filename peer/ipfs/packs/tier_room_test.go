@@ -51,12 +51,12 @@ func TestUsedUpQuotaLimitsTheRoom(t *testing.T) {
 		d.bucket.SetCapacity(testPack)
 		put(t, d.Store, Kept, fillDisk(t, d, 3*testPack)...)
 		synctest.Wait()
-		if room, _ := d.PlaceRoom(); !room.Limited || room.Bytes > 0 {
+		if room, _ := d.Tier().Room(); !room.Limited || room.Bytes > 0 {
 			t.Errorf("with the quota: %+v", room)
 		}
 		d.bucket.SetCapacity(storetest.Unlimited)
 		time.Sleep(2 * time.Minute)
-		if room, uploaded := d.PlaceRoom(); room.Limited || uploaded == 0 {
+		if room, uploaded := d.Tier().Room(); room.Limited || uploaded == 0 {
 			t.Errorf("without it: %+v, and %d bytes are uploaded", room, uploaded)
 		}
 	})

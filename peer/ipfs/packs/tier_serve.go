@@ -27,12 +27,12 @@ type ColdHooks struct {
 }
 
 // probeEvery is a minute, and retryEvery five seconds.
-func (c *coldTier) probeEvery() time.Duration { return max(c.opts.Round/60, 50*time.Millisecond) }
-func (c *coldTier) retryEvery() time.Duration { return max(c.opts.Round/720, 50*time.Millisecond) }
+func (c *Tier) probeEvery() time.Duration { return max(c.opts.Round/60, 50*time.Millisecond) }
+func (c *Tier) retryEvery() time.Duration { return max(c.opts.Round/720, 50*time.Millisecond) }
 
 // pauseAfter returns the pause after some failures in a row, the last of which is err. A bucket may
 // refuse writes for weeks, and bill each attempt, so that pause grows to five minutes.
-func (c *coldTier) pauseAfter(failures int, err error) time.Duration {
+func (c *Tier) pauseAfter(failures int, err error) time.Duration {
 	longest := c.probeEvery()
 	if !c.opts.Place.IsDirectory() && (errors.Is(err, folder.ErrFull) || folder.IsDenied(err)) {
 		longest = max(longest, c.opts.Round/12)
@@ -40,8 +40,12 @@ func (c *coldTier) pauseAfter(failures int, err error) time.Duration {
 	return syncs.Backoff(c.retryEvery()/5, longest, failures-1)
 }
 
-// serve runs the loops until ctx ends.
-func (c *coldTier) serve(ctx context.Context, hooks ColdHooks) {
+// Serve uploads packs and looks after the place, until ctx ends. Without a place it returns at
+// once.
+func (c *Tier) Serve(ctx context.Context, hooks ColdHooks) {
+	if c == nil {
+		return
+	}
 	hasColdPacks := c.sum().cold > 0
 	c.setHealth(func(h *placeHealth) { h.serving, h.proven = true, hasColdPacks })
 	defer c.setHealth(func(h *placeHealth) { h.serving, h.renewed = false, false })
@@ -65,7 +69,7 @@ func (c *coldTier) serve(ctx context.Context, hooks ColdHooks) {
 // drain calls next while it finds work. It rests while the place is in doubt or unchecked. A
 // failure shows in ColdStatus, and not in the loop: a bucket that all peers share must not stall
 // them.
-func (c *coldTier) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake <-chan struct{},
+func (c *Tier) drain(ctx context.Context, loop *loops.Loop, task coldTask, wake <-chan struct{},
 	next func(context.Context) (bool, error)) {
 	defer loop.Stop()
 	var err error
@@ -93,7 +97,7 @@ func (c *coldTier) drain(ctx context.Context, loop *loops.Loop, task coldTask, w
 	}
 }
 
-func (c *coldTier) serveProbes(ctx context.Context) {
+func (c *Tier) serveProbes(ctx context.Context) {
 	ctx, loop := loops.Start(ctx, "probe the cold place", loops.Long)
 	defer loop.Stop()
 	for loop.Begin(); ; {
@@ -113,7 +117,7 @@ func (c *coldTier) serveProbes(ctx context.Context) {
 
 // serveRounds renews the token at the start, and then in every round. The start is no round, or
 // frequent restarts would hasten deletions.
-func (c *coldTier) serveRounds(ctx context.Context, hooks ColdHooks) {
+func (c *Tier) serveRounds(ctx context.Context, hooks ColdHooks) {
 	ctx, loop := loops.Start(ctx, "tend the cold place", loops.Long)
 	defer loop.Stop()
 	due, failures := time.Now().Add(c.opts.Round), 0
@@ -136,7 +140,7 @@ func (c *coldTier) serveRounds(ctx context.Context, hooks ColdHooks) {
 }
 
 // renew replaces the store's token. Uploads need its success.
-func (c *coldTier) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
+func (c *Tier) renew(ctx context.Context, hooks ColdHooks, counts bool) error {
 	err := hooks.MayUpload(ctx)
 	if err == nil {
 		var owner cold.Owner
@@ -151,7 +155,7 @@ func (c *coldTier) renew(ctx context.Context, hooks ColdHooks, counts bool) erro
 
 // tend does the work of a round, after its token. At a start it only lists. It leaves long work to
 // the next round when that is due.
-func (c *coldTier) tend(ctx context.Context, hooks ColdHooks, counts bool, next time.Time) error {
+func (c *Tier) tend(ctx context.Context, hooks ColdHooks, counts bool, next time.Time) error {
 	if err := c.list(ctx); err != nil || !counts || !c.currentHealth().trusted() {
 		return err
 	}

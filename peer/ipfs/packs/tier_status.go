@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-func (c *coldTier) currentHealth() placeHealth {
+func (c *Tier) currentHealth() placeHealth {
 	c.healthMu.RLock()
 	defer c.healthMu.RUnlock()
 	return c.health
 }
 
 // setHealth changes the health. A change of its state goes through changePlace.
-func (c *coldTier) setHealth(change func(*placeHealth)) {
+func (c *Tier) setHealth(change func(*placeHealth)) {
 	c.healthMu.Lock()
 	change(&c.health)
 	if !c.health.fails() {
@@ -27,7 +27,7 @@ func (c *coldTier) setHealth(change func(*placeHealth)) {
 }
 
 // noteFailure records the result of a task, and logs the first of its failures.
-func (c *coldTier) noteFailure(ctx context.Context, task coldTask, err error) {
+func (c *Tier) noteFailure(ctx context.Context, task coldTask, err error) {
 	was := c.currentHealth().failures[task]
 	if ctx.Err() != nil || err == nil && was == nil {
 		return
@@ -55,7 +55,7 @@ type ColdStatus struct {
 	// Expires says that the bucket will delete objects, and OtherDisk that another disk uses the
 	// store.
 	Expires, OtherDisk bool
-	// Suspect says that damage was found in the store, and VerifyCold has not passed since.
+	// Suspect says that damage was found in the store, and Tier.Verify has not passed since.
 	Suspect bool
 	// Returns counts the events since the start at which lost blocks have come back from the place.
 	Returns int64
@@ -67,7 +67,11 @@ type ColdStatus struct {
 	Reads, CacheHits int64 // of cold blocks, since the start
 }
 
-func (c *coldTier) status() ColdStatus {
+// Status returns the status of the cold packs, which is zero without a place. It sends no request.
+func (c *Tier) Status() ColdStatus {
+	if c == nil {
+		return ColdStatus{}
+	}
 	t, h, rounds := c.sum(), c.currentHealth(), c.store.Rounds()
 	status := ColdStatus{Store: c.store.ID(), Place: fmt.Sprint(c.opts.Place), Packs: int(t.packs),
 		Bytes: t.bytes, Live: t.live, Waiting: c.waitingBytes(), Retired: t.retired,
@@ -80,4 +84,14 @@ func (c *coldTier) status() ColdStatus {
 		status.Failure = cmp.Or(status.Failure, errExpires)
 	}
 	return status
+}
+
+// PlaceFails reports whether the place cannot be read, or takes no packs. If the failure is
+// lasting, all peers that share its cause have probed their places since it began.
+func (c *Tier) PlaceFails() (fails, lasting bool) {
+	if c == nil {
+		return false, false
+	}
+	h := c.currentHealth()
+	return h.fails(), h.fails() && time.Since(h.failingSince) >= c.probeEvery()
 }

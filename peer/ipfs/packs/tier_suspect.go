@@ -54,7 +54,7 @@ func (s *suspicion) current() storeState { return storeState(s.state.Load()) }
 
 // becomeStore changes the state, and its file. The caller holds suspicion.mu. If the file cannot be
 // changed, the next call tries again.
-func (c *coldTier) becomeStore(to storeState) {
+func (c *Tier) becomeStore(to storeState) {
 	s, path := &c.suspicion, filepath.Join(c.store.Dir(), suspectName)
 	s.state.Store(uint32(to))
 	if to != storeSuspect {
@@ -82,7 +82,7 @@ func (c *coldTier) becomeStore(to storeState) {
 
 // loadSuspicion finds the state at a start. The index counts too, because an earlier release
 // records damage only there. c may be nil.
-func (c *coldTier) loadSuspicion() error {
+func (c *Tier) loadSuspicion() error {
 	if c == nil {
 		return nil
 	}
@@ -101,16 +101,16 @@ func (c *coldTier) loadSuspicion() error {
 }
 
 // hasLostBlocks reports whether some blocks of uploaded packs are damaged or absent.
-func (c *coldTier) hasLostBlocks() (bool, error) {
+func (c *Tier) hasLostBlocks() (bool, error) {
 	damaged, _, err := c.local.damagedCopies(nil, math.MaxInt)
 	return len(damaged) > 0 || c.sum().absent > 0, err
 }
 
 // isSuspect reports whether the store is not sound. c may be nil.
-func (c *coldTier) isSuspect() bool { return c != nil && c.suspicion.current() != storeSound }
+func (c *Tier) isSuspect() bool { return c != nil && c.suspicion.current() != storeSound }
 
 // noteDamage makes the store suspect because of an object.
-func (c *coldTier) noteDamage(o *object) {
+func (c *Tier) noteDamage(o *object) {
 	s := &c.suspicion
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +122,7 @@ func (c *coldTier) noteDamage(o *object) {
 }
 
 // noteRead records that a check has read all needed blocks of an object.
-func (c *coldTier) noteRead(o *object) {
+func (c *Tier) noteRead(o *object) {
 	c.suspicion.mu.Lock()
 	defer c.suspicion.mu.Unlock()
 	delete(c.suspicion.unread, o)
@@ -130,7 +130,7 @@ func (c *coldTier) noteRead(o *object) {
 
 // noteAllRead records the end of a check of all objects. Damage that others have found behind the
 // check keeps the store suspect.
-func (c *coldTier) noteAllRead() {
+func (c *Tier) noteAllRead() {
 	s := &c.suspicion
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,7 +144,7 @@ func (c *coldTier) noteAllRead() {
 
 // settle makes a verified store sound once its damage is repaired. It also repeats a failed change
 // of the file.
-func (c *coldTier) settle() (err error) {
+func (c *Tier) settle() (err error) {
 	s := &c.suspicion
 	repaired := false
 	if s.current() == storeVerified {
@@ -164,7 +164,7 @@ func (c *coldTier) settle() (err error) {
 
 // mayRelyOn reports whether a put may rely on the cold copy of a block. Otherwise the put stores
 // the block again.
-func (c *coldTier) mayRelyOn(o *object, f packEntry) bool {
+func (c *Tier) mayRelyOn(o *object, f packEntry) bool {
 	if confirmed := c.confirm(o); !confirmed || !c.isSuspect() {
 		return confirmed
 	}

@@ -16,7 +16,7 @@ import (
 // crashes, restored disks and leaks.
 
 // takeInUnknown takes in the objects that a crash, an older disk or another disk has left.
-func (c *coldTier) takeInUnknown(ctx context.Context, listed map[string]folder.File) (err error) {
+func (c *Tier) takeInUnknown(ctx context.Context, listed map[string]folder.File) (err error) {
 	known := c.packs.knownNames()
 	for name, file := range listed {
 		if known[name] || ctx.Err() != nil {
@@ -35,7 +35,7 @@ func (c *coldTier) takeInUnknown(ctx context.Context, listed map[string]folder.F
 	return err
 }
 
-func (c *coldTier) takeIn(ctx context.Context, o *object) error {
+func (c *Tier) takeIn(ctx context.Context, o *object) error {
 	blocks, err := c.downloadList(ctx, o)
 	if err != nil {
 		return fmt.Errorf("take in %s: %w", c.store.Describe(o.name), err)
@@ -52,7 +52,7 @@ func (c *coldTier) takeIn(ctx context.Context, o *object) error {
 }
 
 // addPack enters a pack whose object exists already. It has no live blocks yet.
-func (c *coldTier) addPack(number uint32, state packState, o *object, listBytes int64) {
+func (c *Tier) addPack(number uint32, state packState, o *object, listBytes int64) {
 	c.packs.change(number, func(e *tierEntry) {
 		e.become(state)
 		e.object, e.listBytes = o, listBytes
@@ -61,7 +61,7 @@ func (c *coldTier) addPack(number uint32, state packState, o *object, listBytes 
 }
 
 // indexBlocks adds the blocks of a cold pack to the index. The collector then decides about them.
-func (c *coldTier) indexBlocks(number uint32, blocks []packEntry) error {
+func (c *Tier) indexBlocks(number uint32, blocks []packEntry) error {
 	revived, err := c.local.takeInBlocks(number, blocks)
 	if revived {
 		c.noteRevival()
@@ -75,7 +75,7 @@ var errNoObject = errors.New("the object is missing")
 // downloadList returns the blocks of an object, from its list in the place. Without a fitting list
 // it reads the object itself. It refuses answers that look wrong, because an object that seems to
 // have no blocks is deleted later.
-func (c *coldTier) downloadList(ctx context.Context, o *object) ([]packEntry, error) {
+func (c *Tier) downloadList(ctx context.Context, o *object) ([]packEntry, error) {
 	raw, err := c.store.ReadList(ctx, o.name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

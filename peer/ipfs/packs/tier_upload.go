@@ -20,11 +20,11 @@ type fullPack struct {
 }
 
 // uploadNext uploads a pack. It reports whether there was one.
-func (c *coldTier) uploadNext(ctx context.Context) (bool, error) {
+func (c *Tier) uploadNext(ctx context.Context) (bool, error) {
 	return c.local.lendFullPack(ctx, func(p fullPack) error { return c.upload(ctx, p) })
 }
 
-func (c *coldTier) upload(ctx context.Context, p fullPack) error {
+func (c *Tier) upload(ctx context.Context, p fullPack) error {
 	size := int64(len(p.content))
 	if float64(linkBytes(p.blocks)) >= stayingShare*float64(size) {
 		return c.markStaying(p.number)
@@ -44,7 +44,7 @@ func (c *coldTier) upload(ctx context.Context, p fullPack) error {
 	return c.recordUpload(p.number, o, list)
 }
 
-func (c *coldTier) markStaying(number uint32) error {
+func (c *Tier) markStaying(number uint32) error {
 	defer c.changed.Wake()
 	s, unlock := c.local.lock()
 	defer unlock()
@@ -56,7 +56,7 @@ func (c *coldTier) markStaying(number uint32) error {
 }
 
 // beginUpload returns the name for the object of a pack, which is that of any earlier attempt.
-func (c *coldTier) beginUpload(number uint32) string {
+func (c *Tier) beginUpload(number uint32) string {
 	s, unlock := c.local.lock()
 	defer unlock()
 	if e := c.packs.get(number); e.state == packUploading {
@@ -74,7 +74,7 @@ func (c *coldTier) beginUpload(number uint32) string {
 
 // recordUpload gives a pack its object. After a crash before that, or if the file was lost or cut
 // short meanwhile, a listing takes the object in.
-func (c *coldTier) recordUpload(number uint32, o *object, list []byte) error {
+func (c *Tier) recordUpload(number uint32, o *object, list []byte) error {
 	if err := c.saveList(number, o, list); err != nil {
 		return err
 	}
@@ -97,14 +97,14 @@ func (c *coldTier) recordUpload(number uint32, o *object, list []byte) error {
 }
 
 // fileBytes is lockedStore.fileBytes for a caller that does not hold the lock.
-func (c *coldTier) fileBytes() (kept, waiting int64) {
+func (c *Tier) fileBytes() (kept, waiting int64) {
 	s, unlock := c.local.lock()
 	defer unlock()
 	return s.fileBytes()
 }
 
 // waitingBytes returns the bytes of the full packs that are not uploaded yet.
-func (c *coldTier) waitingBytes() int64 {
+func (c *Tier) waitingBytes() int64 {
 	_, waiting := c.fileBytes()
 	return waiting
 }

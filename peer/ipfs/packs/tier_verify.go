@@ -12,8 +12,16 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// verify is Store.VerifyCold after its listing.
-func (c *coldTier) verify(ctx context.Context, report func(Progress)) error {
+// Verify adds to Store.Verify what only a place has: it lists the packs, tries damaged blocks
+// again, and reads all objects of a bucket, also those of local packs. It calls report after each
+// pack.
+func (c *Tier) Verify(ctx context.Context, report func(Progress)) error {
+	if c == nil {
+		return nil
+	}
+	if err := c.list(ctx); err != nil {
+		return cannotRead(ctx, err)
+	}
 	rescueErr := c.recheckAllBlocks(ctx)
 	// Store.Verify has read a directory, but not the objects that have returned since.
 	if c.opts.Place.IsDirectory() && c.suspicion.current() != storeSuspect {
@@ -29,7 +37,7 @@ func (c *coldTier) verify(ctx context.Context, report func(Progress)) error {
 
 // verifiedWithDisk returns the packs whose objects Store.Verify reads. A bucket is read only on
 // request. c may be nil.
-func (c *coldTier) verifiedWithDisk() []tierEntry {
+func (c *Tier) verifiedWithDisk() []tierEntry {
 	if c == nil || !c.opts.Place.IsDirectory() {
 		return nil
 	}
@@ -37,7 +45,7 @@ func (c *coldTier) verifiedWithDisk() []tierEntry {
 }
 
 // verifyObjects verifies all objects with live blocks, and continues a progress.
-func (c *coldTier) verifyObjects(ctx context.Context, all []tierEntry, at Progress,
+func (c *Tier) verifyObjects(ctx context.Context, all []tierEntry, at Progress,
 	report func(Progress)) error {
 	err := eachObject(ctx, all, func(e tierEntry) error {
 		_, err := c.downloadCurrent(ctx, e.number)
@@ -74,7 +82,7 @@ func eachObject[T any](ctx context.Context, all []T, f func(T) error) (first err
 }
 
 // undamagedBlocks returns the current, undamaged copies in an uploaded pack, and its object.
-func (c *coldTier) undamagedBlocks(ctx context.Context,
+func (c *Tier) undamagedBlocks(ctx context.Context,
 	number uint32) (*object, []packEntry, error) {
 	o := c.packs.get(number).object
 	if o == nil { // it was discarded; listedBlocks might see the next upload already
@@ -89,7 +97,7 @@ func (c *coldTier) undamagedBlocks(ctx context.Context,
 
 // downloadCurrent returns the intact blocks that the index has in an object, with one request. It
 // handles the others as readObject does.
-func (c *coldTier) downloadCurrent(ctx context.Context,
+func (c *Tier) downloadCurrent(ctx context.Context,
 	number uint32) (intact []blockCopy, err error) {
 	o, blocks, err := c.undamagedBlocks(ctx, number)
 	if err != nil || len(blocks) == 0 {
@@ -118,7 +126,7 @@ func (c *coldTier) downloadCurrent(ctx context.Context,
 }
 
 // sample reads one block of a random object.
-func (c *coldTier) sample(ctx context.Context) error {
+func (c *Tier) sample(ctx context.Context) error {
 	all := c.packs.matching(tierEntry.hasLiveObject)
 	if len(all) == 0 {
 		return nil
@@ -135,7 +143,7 @@ func (c *coldTier) sample(ctx context.Context) error {
 
 // scrubDirectory verifies the share of a round of the objects, so that all take a period. It
 // spreads the reads over a quarter of the round.
-func (c *coldTier) scrubDirectory(ctx context.Context, period time.Duration) error {
+func (c *Tier) scrubDirectory(ctx context.Context, period time.Duration) error {
 	all, round := c.packs.matching(tierEntry.hasLiveObject), c.opts.Round
 	if period == 0 || len(all) == 0 || !c.opts.Place.IsDirectory() {
 		return nil
