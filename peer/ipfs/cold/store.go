@@ -134,6 +134,15 @@ func (s *Store) ReadList(ctx context.Context, name string) ([]byte, error) {
 	return s.place.readAll(ctx, s.listPath(name), maxListBytes)
 }
 
+// ReadInList is ReadNow for a range of a pack's list.
+func (s *Store) ReadInList(ctx context.Context, r Range) ([]byte, error) {
+	got, err := s.place.read(ctx, s.place.others, s.listPath(r.Name), int64(r.Offset), int(r.Length))
+	if err != nil {
+		return nil, err
+	}
+	return got.data, nil
+}
+
 // Listing has the objects of one kind.
 type Listing struct {
 	Objects map[string]folder.File // by name

@@ -293,3 +293,24 @@ func TestRequestsOfAnIdleDayWithLosses(t *testing.T) {
 		}
 	})
 }
+
+// The lists tell the two apart. In an outage, the other holders would repair nothing.
+func TestWrongHeadersAreDamageOrAnOutage(t *testing.T) {
+	for packs := 1; packs <= 2; packs++ {
+		d, proxy := withProxy(t)
+		all := d.putCold(1, packs)
+		proxy.fault.Store(wrongBytes)
+		if _, err := d.Get(Cached, all[0].Hash); !errors.Is(err, ErrCannotRead) {
+			t.Errorf("%d packs behind a faulty proxy: %v", packs, err)
+		}
+		proxy.fault.Store(noFault)
+		for _, key := range d.objects("packs") {
+			content, _ := d.bucket.Get(key)
+			d.bucket.Put(key, make([]byte, len(content)))
+		}
+		testkit.Must(t, d.cold.probe(t.Context()))
+		if d.verifyAll(); d.Stats().Missing != int64(len(all)) {
+			t.Errorf("%d zeroed packs: %+v", packs, d.Stats())
+		}
+	}
+}

@@ -115,11 +115,8 @@ func (c *Tier) readAny(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if len(some) == 1 { // an intact list shows that the only object is damaged, and not the place
-		raw, _ := c.store.ReadList(ctx, some[0].name) // no list is as bad as a wrong one
-		if _, _, wrong := decodeListOf(coldListMagic, raw); wrong == nil {
-			return nil
-		}
+	if c.isListRight(ctx, some[0]) {
+		return nil
 	}
 	return err
 }

@@ -80,18 +80,29 @@ var errWrongBytes = errors.New("the place sends wrong bytes; check any proxy bef
 	"delete the object if it is damaged")
 
 // checkAnswers returns nil unless the place sends wrong bytes for everything. It reads the header
-// of an object, and that of another if the first is wrong. A single object cannot tell.
+// of an object. If that is wrong, it tries the object's list, and the header of another.
 func (c *Tier) checkAnswers(ctx context.Context, o *object) error {
 	err := c.readHeader(ctx, o)
 	if !errors.Is(err, errWrongBytes) {
 		return err
+	}
+	if c.isListRight(ctx, o) {
+		return nil
 	}
 	for _, other := range c.packs.someLiveObjects(2) {
 		if other != o {
 			return c.readHeader(ctx, other)
 		}
 	}
-	return nil
+	return err
+}
+
+// isListRight reports whether the place sends the first bytes of an object's list rightly. Wrong
+// headers are then damage, even in all objects.
+func (c *Tier) isListRight(ctx context.Context, o *object) bool {
+	want := coldListMagic[1:] // see readHeader
+	head, err := c.store.ReadInList(ctx, o.rangeOf(location{offset: 1, length: uint32(len(want))}))
+	return err == nil && string(head) == want
 }
 
 // readHeader reads the first bytes of an object, which are the same in all packs. It skips one, so
