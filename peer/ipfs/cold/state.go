@@ -52,6 +52,9 @@ type state struct {
 	Round uint64 `json:"round"`
 	// Quiet counts the rounds since a new foreign token. It is at most Round.
 	Quiet uint64 `json:"quiet"`
+	// Watched says that this disk has a record of all damage that was found in the store. The
+	// previous release keeps none, and drops this field with its first token.
+	Watched bool `json:"watched,omitempty"`
 }
 
 // markIn returns the state of the store for a peer whose setting names a place.
@@ -143,8 +146,22 @@ func (s *Store) read() state {
 	return s.state
 }
 
-// change changes the state durably. Only one goroutine at a time may call it.
+// Watched reports whether this disk knows all damage that was found in the store. It does not after
+// a run of the previous release or of another disk, or if its record was damaged.
+func (s *Store) Watched() bool { return s.read().Watched }
+
+// MarkWatched records that a check has read all objects.
+func (s *Store) MarkWatched() error {
+	if s.Watched() {
+		return nil
+	}
+	return s.change(func(st *state) { st.Watched = true })
+}
+
+// change changes the state durably.
 func (s *Store) change(edit func(*state)) error {
+	s.changing.Lock()
+	defer s.changing.Unlock()
 	next := s.read()
 	next.Own, next.Foreign = slices.Clone(next.Own), slices.Clone(next.Foreign)
 	edit(&next)

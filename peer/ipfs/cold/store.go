@@ -34,8 +34,9 @@ type Store struct {
 	ahead  readAhead
 	volume volumeGauge
 
-	mu    sync.Mutex
-	state state
+	changing sync.Mutex // held during a change of state, and taken before mu
+	mu       sync.Mutex
+	state    state
 }
 
 // ID returns the ID of the store.

@@ -128,7 +128,7 @@ func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
 			st.Quiet++
 		}
 		if len(without(foreign, st.Foreign)) > 0 {
-			st.Quiet = 0
+			st.Quiet, st.Watched = 0, false
 		}
 		st.Own, st.Foreign = without(st.Own, without(st.Own, found)), foreign
 	}))
@@ -186,7 +186,10 @@ func (s *Store) mark(ctx context.Context, owner Owner) error {
 	if err != nil && !errors.Is(err, folder.ErrLocked) {
 		return err
 	}
-	return s.change(func(st *state) { st.becomeMarked(s.place, owner) })
+	return s.change(func(st *state) {
+		st.Watched = st.Watched || st.markIn(s.place) == unmarked // it has no objects yet
+		st.becomeMarked(s.place, owner)
+	})
 }
 
 // timeOf returns when a token was written, by the clock of its disk; zero: unknown.

@@ -13,7 +13,7 @@ import (
 // it reads a cold block from the place, and marks it if it is damaged. The error is ErrCannotRead
 // if that is not possible, and never says that a block is missing.
 func (s *Store) CheckSuspect(ctx context.Context, hash multihash.Multihash) error {
-	if !s.cold.isSuspect() {
+	if !s.cold.mayHaveDamage() {
 		return nil
 	}
 	at, err := s.find(hash)

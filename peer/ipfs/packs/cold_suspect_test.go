@@ -41,6 +41,14 @@ func (d *coldDisk) damage(all ...Block) {
 	}
 }
 
+// runPreviousRelease drops the field of the state that the previous release does not know. The
+// caller restarts the disk.
+func (d *coldDisk) runPreviousRelease() {
+	path := filepath.Join(d.cold.store.Dir(), "state.json")
+	state := bytes.Replace(testkit.ReadFile(d.t, path), []byte(`,"watched":true`), nil, 1)
+	testkit.Must(d.t, os.WriteFile(path, state, 0o600))
+}
+
 // verifyAll is "verify --cold".
 func (d *coldDisk) verifyAll() {
 	d.t.Helper()
@@ -111,6 +119,9 @@ func TestEveryKindOfDamageMakesPutsReadTheirBlocks(t *testing.T) {
 			want(t, d.Store, first, len(first)-1, "with damage")
 			removeAll(t, filepath.Join(d.cold.store.Dir(), suspectName))
 		},
+		"the previous release, which has repaired it": func(d *coldDisk, _ []Block) {
+			d.runPreviousRelease()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := withBucket(t)
@@ -153,6 +164,10 @@ func TestAStoreIsSuspectUntilVerifyHasPassed(t *testing.T) {
 	for _, open := range []func(testing.TB) *coldDisk{withBucket, withDirectory} {
 		d := open(t)
 		all := d.putCold(1, 2)
+		d.runPreviousRelease()
+		if d.restart(); d.status().Suspect {
+			t.Error("an upgrade counts as damage")
+		}
 		d.damage(all[0])
 		if d.verifyAll(); !d.status().Suspect {
 			t.Error("the store is sound with a damaged block")

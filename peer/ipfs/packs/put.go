@@ -64,7 +64,7 @@ func (s *Store) put(ctx context.Context, admit bool, class Class, blocks []Block
 	if err != nil {
 		return err
 	}
-	if class == Kept && s.cold.isSuspect() { // putExisting reads the cold ones
+	if class == Kept && s.cold.mayHaveDamage() { // putExisting reads the cold ones
 		for i := range here {
 			s.Hint(blocks[i].Hash)
 		}

@@ -109,6 +109,10 @@ func (c *Tier) hasLostBlocks() (bool, error) {
 // isSuspect reports whether the store is not sound. c may be nil.
 func (c *Tier) isSuspect() bool { return c != nil && c.suspicion.current() != storeSound }
 
+// mayHaveDamage is isSuspect, but also true if only an earlier release or another disk would know.
+// That is reason enough to read the blocks of a write, but not to read back each new object.
+func (c *Tier) mayHaveDamage() bool { return c.isSuspect() || c != nil && !c.store.Watched() }
+
 // noteDamage makes the store suspect because of an object.
 func (c *Tier) noteDamage(o *object) {
 	s := &c.suspicion
@@ -165,7 +169,7 @@ func (c *Tier) settle() (err error) {
 // mayRelyOn reports whether a put may rely on the cold copy of a block. Otherwise the put stores
 // the block again.
 func (c *Tier) mayRelyOn(o *object, f packEntry) bool {
-	if confirmed := c.confirm(o); !confirmed || !c.isSuspect() {
+	if confirmed := c.confirm(o); !confirmed || !c.mayHaveDamage() {
 		return confirmed
 	}
 	if time.Since(c.currentHealth().unanswered) < c.retryEvery() {

@@ -24,7 +24,7 @@ func (c *Tier) Verify(ctx context.Context, report func(Progress)) error {
 	}
 	rescueErr := c.recheckAllBlocks(ctx)
 	// Store.Verify has read a directory, but not the objects that have returned since.
-	if c.opts.Place.IsDirectory() && c.suspicion.current() != storeSuspect {
+	if c.opts.Place.IsDirectory() && c.suspicion.current() != storeSuspect && c.store.Watched() {
 		return cmp.Or(rescueErr, c.settle())
 	}
 	all := c.packs.matching(tierEntry.hasLiveObject)
@@ -56,10 +56,14 @@ func (c *Tier) verifyObjects(ctx context.Context, all []tierEntry, at Progress,
 		report(at)
 		return err
 	})
-	if err == nil {
-		c.noteAllRead()
+	if err != nil {
+		return err
 	}
-	return err
+	c.noteAllRead()
+	if err := c.store.MarkWatched(); err != nil { // a full disk must not fail its check
+		c.logger.Warn("cannot record the check of the cold store", "error", err)
+	}
+	return nil
 }
 
 // eachObject calls f for some cold packs or blocks, and returns the first error. A few unreadable
