@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
@@ -29,7 +30,6 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
-	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // ErrNoProgress reports a fetch that has received no new block for too long.
@@ -67,7 +67,8 @@ type LocalPins struct {
 	originRule reach.Rule // restricts which origins the node dials
 	locks      cidLocks
 	proofs     *proofs
-	refetch    func() // see OnDamage
+	reads      *lru.Cache[cid.Cid, time.Time] // see Distrust
+	refetch    func()                         // see OnDamage
 
 	protected  []Roots
 	mayCollect func() error // see CollectOnlyIf
@@ -87,9 +88,10 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 			node.Blockstore)
 	}
 	guard.syncPins = local.table.sync
+	reads, _ := lru.New[cid.Cid, time.Time](maxReads) // fails only without a size
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
-		cold:  ColdReads(node),
+		cold: ColdReads(node), reads: reads,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
 		readAhead: readahead.New(node.Blocks, nil), mayCollect: func() error { return nil },
 	}
@@ -222,6 +224,9 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	if err != nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}
+	if err != nil {
+		p.reads.Remove(pin.Cid.Cid) // the next attempt is a repair
+	}
 	cancel(nil)
 	helpers.Wait()
 	// A caller with an inspector is already taking content in pieces.
@@ -238,8 +243,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
 	session := sharedGetter{merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx), o.Sharing}
 	cold := p.cold
-	// A repair promises nothing new. Each of its attempts would otherwise download the whole pin.
-	if p.proofs.state(pin.Cid.Cid, packs.Losses{}) == PartialCopy {
+	if p.isRepair(pin.Cid.Cid) {
 		cold = nil
 	}
 	if err := cold.CheckSuspect(ctx, pin.Cid.Cid); err != nil {

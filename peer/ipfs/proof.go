@@ -182,6 +182,7 @@ func (p *LocalPins) PinLocally(ctx context.Context, wanted clusterapi.Pin) error
 			return err
 		}
 	}
+	p.noteRead(ctx, c)
 	if err := p.pinner.PinWithMode(ctx, c, wantedMode(wanted), ""); err != nil {
 		return err
 	}

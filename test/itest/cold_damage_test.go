@@ -151,3 +151,26 @@ func TestColdDamageEndsWithTheWrongAnswers(t *testing.T) {
 	}
 	c.expectWhole()
 }
+
+// Both holders have found damage, but not that of a file which one of them then gets again.
+func TestColdDamageOfAnotherHolderIsRepairedByAnUpload(t *testing.T) {
+	t.Parallel()
+	needFaultMode(t)
+	c := startColdIn(t, slowColdPace(), storetest.Start(t, storetest.AWS()))
+	holders := c.Peers[:2]
+	c.awaitWell()
+	first, second := testkit.RandomBytes(600_000), testkit.RandomBytes(600_000)
+	noticed, added := c.addOn(first, holders...), c.addOn(second, holders...)
+	c.fill(holders...)
+	if damageContent(c.bucket, first) < 2 || damageContent(c.bucket, second) < 2 {
+		t.Fatal("the files are not in the bucket")
+	}
+	for _, p := range holders {
+		_ = p.readsAlone(noticed, first) // the status shows the result
+		c.awaitCold(p, "it is suspect", func(v api.ColdVitals) bool { return v.Suspect })
+	}
+	holders[0].mustAdd(t, second, "")
+	for _, p := range holders {
+		testkit.Must(t, p.readsAlone(added, second))
+	}
+}

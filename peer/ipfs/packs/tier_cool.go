@@ -44,7 +44,7 @@ func (c *Tier) cool(ctx context.Context, number uint32) error {
 		return err
 	}
 	err = c.readBack(ctx, number, o, listed)
-	if err == nil && c.isSuspect() {
+	if err == nil && c.Suspect() {
 		_, err = c.downloadCurrent(ctx, number)
 	}
 	if c.packs.get(number).object != o { // it was damaged, and the pack is uploaded again

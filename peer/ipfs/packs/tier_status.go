@@ -79,7 +79,7 @@ func (c *Tier) Status() ColdStatus {
 		Failure: cmp.Or(cmp.Or(h.failures[:]...), h.probeFailure), Expires: c.store.Expires(),
 		OtherDisk: rounds.OtherDisk, Round: rounds.Count, Revivals: c.revivals.Load(),
 		Reads: c.reads.Load(), CacheHits: c.cacheHits.Load(),
-		Suspect: c.isSuspect(), Returns: c.returns.Load()}
+		Suspect: c.Suspect(), Returns: c.returns.Load()}
 	if status.Expires {
 		status.Failure = cmp.Or(status.Failure, errExpires)
 	}

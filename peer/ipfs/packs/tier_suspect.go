@@ -106,12 +106,12 @@ func (c *Tier) hasLostBlocks() (bool, error) {
 	return len(damaged) > 0 || c.sum().absent > 0, err
 }
 
-// isSuspect reports whether the store is not sound. c may be nil.
-func (c *Tier) isSuspect() bool { return c != nil && c.suspicion.current() != storeSound }
+// Suspect reports whether the store is not sound. c may be nil.
+func (c *Tier) Suspect() bool { return c != nil && c.suspicion.current() != storeSound }
 
-// mayHaveDamage is isSuspect, but also true if only an earlier release or another disk would know.
+// mayHaveDamage is Suspect, but also true if only an earlier release or another disk would know.
 // That is reason enough to read the blocks of a write, but not to read back each new object.
-func (c *Tier) mayHaveDamage() bool { return c.isSuspect() || c != nil && !c.store.Watched() }
+func (c *Tier) mayHaveDamage() bool { return c.Suspect() || c != nil && !c.store.Watched() }
 
 // noteDamage makes the store suspect because of an object.
 func (c *Tier) noteDamage(o *object) {

@@ -22,7 +22,7 @@ import (
 
 const (
 	// awaitTimeout is the timeout of one await. The holder then reports its progress.
-	awaitTimeout = 2 * time.Second
+	awaitTimeout = reconcile.AckWait
 	// retryInterval is the least time between two awaits, because an await may fail at once.
 	retryInterval = 500 * time.Millisecond
 	// failingAfter is how long a live holder may report errors before the pin gets a substitute.

@@ -14,6 +14,9 @@ import (
 // minPatientWait is the least timeout of a request that waits for a copy. Others only look for one.
 const minPatientWait = time.Second
 
+// AckWait is the timeout of a request that waits for a copy in order to acknowledge a write.
+const AckWait = 2 * minPatientWait
+
 // catchUpWait bounds the wait for a log entry on a peer that has not caught up since its start.
 const catchUpWait = 100 * time.Millisecond
 
@@ -67,7 +70,9 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	for {
 		if !r.busy(c) { // otherwise the end of the attempt wakes this loop
 			reply, err := r.lookUp(ctx, c)
-			if err != nil || reply.Held || reply.Gone {
+			if reply.Held && req.Timeout == AckWait && !r.edge && r.pins.Distrust(c) {
+				r.Hint(c)
+			} else if err != nil || reply.Held || reply.Gone {
 				return reply, err
 			}
 			r.hintUnqueued(ctx, c, patient)

@@ -191,6 +191,8 @@ func (n *memoryNode) Each(_ context.Context,
 	return nil
 }
 
+func (*memoryNode) Distrust(cid.Cid) bool { return false }
+
 func (n *memoryNode) IsSingleStoredBlock(_ context.Context, pin clusterapi.Pin) (bool, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -51,6 +51,7 @@ type pinReader interface {
 	Has(context.Context, clusterapi.Pin) (bool, error)
 	Each(context.Context, func(cid.Cid, clusterapi.IPFSPinStatus) error) error
 	AllChecked() bool
+	Distrust(cid.Cid) bool
 }
 
 // pinWriter changes a local pin. The caller holds the CID's lock.
