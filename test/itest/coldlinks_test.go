@@ -1,8 +1,11 @@
 package itest
 
 import (
+	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // rpcLine is RPC for a command with its arguments and options, separated by spaces.
@@ -75,6 +78,29 @@ func (c coldReaders) checkRootIsWhole(t *testing.T, files coldFiles) {
 		got, err := p.rpcLine("files/stat with-local=true offline=true /ipfs/" + files.oneBlock)
 		if err != nil || !strings.Contains(got, `"Size":1000,`) {
 			t.Errorf("%s: got %s, %v; want the size of the file", p.Name, got, err)
+		}
+	}
+}
+
+// checkMissingLeaf deletes the object of a leaf. No placeholder may stand for it afterwards.
+// The leaf is of dag-pb, because kubo's pin/verify skips raw blocks.
+func (c coldReaders) checkMissingLeaf(t *testing.T, files coldFiles) {
+	leaf, err := c.holder.RPC("dag/export", files.toLose) // which is not cached
+	testkit.Must(t, err)
+	for _, key := range files.bucket.List("") {
+		if object, _ := files.bucket.Get(key); bytes.Contains(object, []byte(leaf[len(leaf)-100:])) {
+			files.bucket.Delete(key)
+		}
+	}
+	if _, err := c.holder.RPC("cat", files.toLose, "offline=true"); err == nil {
+		t.Fatal("the leaf is still readable")
+	}
+	for _, p := range []*Peer{c.holder, c.other} {
+		if got, err := p.RPC("pin/verify"); !strings.Contains(got, files.toLose) {
+			t.Errorf("%s, pin verify: got %q, %v", p.Name, got, err)
+		}
+		if got, err := p.RPC("block/stat", files.toLose, "offline=true"); err == nil {
+			t.Errorf("%s, block stat: got %s", p.Name, got)
 		}
 	}
 }

@@ -231,6 +231,7 @@ func TestColdReaders(t *testing.T) {
 			t.Errorf("%d blocks took %s", tinyFiles, took)
 		}
 	})
+	t.Run("a missing leaf is found", func(t *testing.T) { c.checkMissingLeaf(t, files) })
 }
 
 func (c coldReaders) checkRefusals(t *testing.T, p *Peer, files coldFiles) {

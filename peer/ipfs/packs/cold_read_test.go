@@ -14,9 +14,11 @@ func TestACachedCopyConfirmsNoObject(t *testing.T) {
 	if size, ok := d.ConfirmedSize(b.Hash); !ok || size != len(b.Data) {
 		t.Errorf("with its object: got %d, %v; want %d", size, ok, len(b.Data))
 	}
-	d.forgetSeen()
 	d.bucket.Delete(d.objects("packs")[0])
+	if _, err := d.Read(t.Context(), b.Hash, ReadOptions{FromPlace: true}); err == nil {
+		t.Fatal("the block is still in the place")
+	}
 	if size, ok := d.ConfirmedSize(b.Hash); ok {
-		t.Errorf("without its object: got %d", size)
+		t.Errorf("after a read has missed its object: got %d", size)
 	}
 }

@@ -73,7 +73,7 @@ func (c *Tier) readBack(ctx context.Context, number uint32, o *object,
 	}
 	data, announced, err := c.store.ReadNow(ctx, o.rangeOf(last.at))
 	if err != nil {
-		c.listIfChanged(err)
+		c.listIfChanged(o, err)
 		return err
 	}
 	switch expires, err := c.store.WillExpire(ctx, announced, c.opts.Round); {

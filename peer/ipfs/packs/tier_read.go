@@ -61,7 +61,7 @@ func (c *Tier) readObject(ctx context.Context, o *object, f packEntry) ([]byte, 
 		}
 	}
 	if err != nil {
-		if c.listIfChanged(err); ctx.Err() == nil {
+		if c.listIfChanged(o, err); ctx.Err() == nil {
 			c.probeSoon() // until an outage is known, each read waits for its deadline
 		}
 		return nil, cannotRead(ctx, err)
@@ -146,8 +146,11 @@ func isChanged(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, folder.ErrArchived)
 }
 
-func (c *Tier) listIfChanged(err error) {
+// listIfChanged handles the error of a request for an object. If that may be gone, nothing relies
+// on it until it is seen again.
+func (c *Tier) listIfChanged(o *object, err error) {
 	if isChanged(err) {
+		o.seen.Store(nil)
 		c.listSoon()
 	}
 }
@@ -189,7 +192,7 @@ func (c *Tier) confirm(o *object) bool {
 	}
 	if err != nil {
 		c.setHealth(func(h *placeHealth) { h.unanswered = time.Now() })
-		c.listIfChanged(err)
+		c.listIfChanged(o, err)
 		return false
 	}
 	o.noteSeen()

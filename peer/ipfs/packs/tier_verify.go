@@ -109,7 +109,7 @@ func (c *Tier) downloadCurrent(ctx context.Context,
 	}
 	content, err := c.store.Download(ctx, o.name, o.size)
 	if err != nil {
-		c.listIfChanged(err)
+		c.listIfChanged(o, err)
 		return nil, cannotRead(ctx, err)
 	}
 	for _, f := range blocks {
