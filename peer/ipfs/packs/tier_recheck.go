@@ -171,7 +171,8 @@ func (c *Tier) recheckNextBlock(ctx context.Context) (recheckResult, error) {
 	return c.local.rescueBlock(ctx, damaged[0].hash)
 }
 
-// recheckAllBlocks asks for all damaged blocks.
+// recheckAllBlocks asks for all damaged blocks. It syncs the index, or a power cut would bring back
+// the marks of those that have returned, here or just before.
 func (c *Tier) recheckAllBlocks(ctx context.Context) error {
 	damaged, _, err := c.local.damagedCopies(nil, math.MaxInt)
 	if err != nil {
@@ -181,7 +182,7 @@ func (c *Tier) recheckAllBlocks(ctx context.Context) error {
 	if result == returned {
 		c.returns.Add(1)
 	}
-	return err
+	return errors.Join(err, c.local.syncIndex())
 }
 
 // recheckBlocks asks for some damaged blocks.

@@ -56,3 +56,16 @@ func TestAListingDoesNotJudgeAnObjectThatIsNewerThanItself(t *testing.T) {
 		t.Errorf("the pack that was uploaded again is %s: %v", state, err)
 	}
 }
+
+func TestABlockThatHasReturnedStaysAfterAPowerCut(t *testing.T) {
+	d := withBucket(t)
+	all := d.putCold(1, 1)
+	key := d.objects("packs")[0]
+	content, _ := d.bucket.Get(key)
+	d.bucket.Put(key, append([]byte(header), make([]byte, len(content)-len(header))...))
+	want(t, d.Store, all, 0, "with a damaged object")
+
+	d.bucket.Put(key, content)
+	testkit.Must(t, d.cold.recheck(t.Context()))
+	want(t, d.copyOf().start().Store, all, len(all), "after a power cut")
+}
