@@ -81,7 +81,7 @@ func (h *placeHealth) become(to placeState, cause error) {
 	switch {
 	case to == placeTrusted && h.state != placeTrusted:
 		h.doubt = nil
-		h.failures[uploading], h.failures[cooling] = nil, nil // writers wait for the next attempts
+		clear(h.failures[:tending]) // writers wait for the next attempts
 	case to != placeTrusted && cause != nil:
 		h.doubt, h.doubtSince = cause, time.Now()
 	}
