@@ -302,7 +302,8 @@ func TestRequestsOfAnIdleDayWithLosses(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		before := proxy.requests.Load()
 		time.Sleep(24 * time.Hour)
-		requests := proxy.requests.Load() - before
+		const search = 3 * 202 // the leader's daily search, among three stores of this size
+		requests := proxy.requests.Load() - before + search
 		if t.Logf("%d requests", requests); requests > 5000 || d.Stats().Missing == 0 || !d.HasAbsent() {
 			t.Errorf("%d requests with %+v", requests, d.Stats())
 		}

@@ -27,7 +27,7 @@ const (
 	newTries, maxNew = 3, 1 << 16
 	// thoroughEvery is the number of rechecks after which each kind of loss is tried, and the probe
 	// runs too.
-	thoroughEvery = 15
+	thoroughEvery = 60
 	// recheckBatch bounds the damaged blocks among which a recheck looks for one with an object.
 	recheckBatch = 256
 	// recheckers is the number of concurrent requests for damaged blocks.
@@ -51,7 +51,7 @@ type rechecks struct {
 	// latest is the latest loss. Without a hash it stands for an absent pack.
 	latest packEntry
 
-	// answered says that the place has answered a recheck since the last probe was due.
+	// answered says that the place has answered the last recheck, and no read has failed since.
 	answered atomic.Bool
 
 	// Only the loop uses these.
@@ -111,6 +111,7 @@ func (c *Tier) serveRechecks(ctx context.Context) {
 // recheck asks for some lost copies, and for all if one has returned. Only one goroutine calls it.
 func (c *Tier) recheck(ctx context.Context) error {
 	if err := c.settle(); err != nil || !c.currentHealth().trusted() {
+		c.rechecks.answered.Store(false)
 		return err
 	}
 	c.rechecks.count++
@@ -234,5 +235,5 @@ func (c *Tier) probeSoon() {
 // isProbeNeeded reports whether a probe may find out more than the last recheck.
 func (c *Tier) isProbeNeeded() bool {
 	h := c.currentHealth()
-	return !c.rechecks.answered.Swap(false) || !h.trusted() || h.failedProbes > 0 || h.listingDue
+	return !c.rechecks.answered.Load() || !h.trusted() || h.failedProbes > 0 || h.listingDue
 }
