@@ -55,6 +55,11 @@ func (s *Store) put(ctx context.Context, admit bool, class Class, blocks []Block
 		total += len(b.Data)
 		sums[i] = checksum(b.Data)
 	}
+	if class == Kept && s.cold.mayHaveDamage() { // hasAll or putExisting reads the cold ones
+		for _, b := range blocks {
+			s.Hint(b.Hash)
+		}
+	}
 	if admit {
 		if done, err := s.awaitAdmission(ctx, class, blocks, int64(total)); done || err != nil {
 			return err
@@ -63,11 +68,6 @@ func (s *Store) put(ctx context.Context, admit bool, class Class, blocks []Block
 	here, err := s.putAbsent(class, blocks, sums)
 	if err != nil {
 		return err
-	}
-	if class == Kept && s.cold.mayHaveDamage() { // putExisting reads the cold ones
-		for i := range here {
-			s.Hint(blocks[i].Hash)
-		}
 	}
 	var again []blockCopy
 	for i, at := range here {
