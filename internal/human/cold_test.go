@@ -40,7 +40,8 @@ func TestCold(t *testing.T) {
 }
 
 func TestVerificationSaysNothingAboutColdPacks(t *testing.T) {
-	const remedy = `cold packs of p1 were damaged; "underlay verify --cold" checks the others`
+	const remedy = "cold packs of p1 were damaged, so writes read their cold blocks until " +
+		`"underlay verify --cold" finds no damage`
 	for _, row := range []struct {
 		cold             *api.ColdVitals
 		checked, suspect string

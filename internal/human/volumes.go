@@ -46,6 +46,6 @@ func SuspectStores(o api.Overview) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "cold packs of " + strings.Join(names, ", ") + ` were damaged; "underlay verify --cold" ` +
-		"checks the others"
+	return "cold packs of " + strings.Join(names, ", ") + " were damaged, so writes read their " +
+		`cold blocks until "underlay verify --cold" finds no damage`
 }

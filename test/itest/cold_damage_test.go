@@ -111,7 +111,7 @@ func TestColdDamageIsRepairedByEveryUpload(t *testing.T) {
 	}
 	c.Stop(p)
 	c.RestartReady(p)
-	c.awaitSays("blocks on the disks ended .* were damaged; .underlay verify --cold")
+	c.awaitSays("blocks on the disks ended .* were damaged, .* .underlay verify --cold")
 	for name, store := range ways {
 		read, err := store(contents[name])
 		testkit.Must(t, err)
