@@ -50,7 +50,14 @@ func readingAhead(k kubo, node *core.IpfsNode, service *readahead.Service) (http
 	if err != nil {
 		return nil, err
 	}
-	wrap := func(run cmds.Function) cmds.Function {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		commands.ServeHTTP(w, withWrapper(r, readAheadInto(w, service)))
+	}), nil
+}
+
+// readAheadInto returns the wrapper of a command that walks DAGs, and whose response is w.
+func readAheadInto(w http.ResponseWriter, service *readahead.Service) wrapper {
+	return func(run cmds.Function) cmds.Function {
 		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 			scope := scopeOf(req)
 			ctx, reader := service.Start(req.Context)
@@ -59,12 +66,9 @@ func readingAhead(k kubo, node *core.IpfsNode, service *readahead.Service) (http
 			changed.Context = callopts.With(ctx, func(o *callOptions) {
 				o.onResolved = func(c cid.Cid) { reader.Add(readahead.Link{Cid: c, Scope: scope}) }
 			})
-			return run(&changed, res, env)
+			return run(&changed, &directEmitter{ResponseEmitter: res, w: w}, env)
 		}
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		commands.ServeHTTP(w, withWrapper(r, wrap))
-	}), nil
 }
 
 // reportingResolver reports the blocks to which the arguments of a command lead.
