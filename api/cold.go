@@ -7,7 +7,9 @@ type ColdVitals struct {
 	Store    string `json:"store"`              // the ID of the peer's store, and its prefix in Place
 	Place    string `json:"place"`              // storage.cold
 	Endpoint string `json:"endpoint,omitempty"` // storage.s3_endpoint
-	Max      uint64 `json:"max"`                // storage.cold_max
+	Max      uint64 `json:"max"`                // storage.cold_max, or less if Bounded
+	// Bounded says that the size of the place's volume, or a quota that is used up, lowers Max.
+	Bounded bool `json:"bounded,omitempty"`
 
 	Bytes   uint64 `json:"bytes"`   // of the packs in the place
 	Waiting uint64 `json:"waiting"` // of full packs that wait for their upload
@@ -26,6 +28,8 @@ type ColdVitals struct {
 	ArchivedPacks int  `json:"archived_packs,omitempty"` // they are in an archive class of storage
 	Expires       bool `json:"expires,omitempty"`        // a rule of the bucket will delete objects
 	OtherDisk     bool `json:"other_disk,omitempty"`     // a copy of the peer's disk uses its store
+	// Suspect says that damage was found in the store, and "verify --cold" has not passed since.
+	Suspect bool `json:"suspect,omitempty"`
 
 	// Unused lists the stores of this cluster in the place that no member uses, as of the
 	// last search by any member.
@@ -38,10 +42,14 @@ func (c *ColdVitals) DiskIsClogged() bool {
 	return c != nil && c.DiskUsed-min(c.Waiting, c.DiskUsed) >= c.DiskMax/5*4
 }
 
-// Space returns Disk with all the space that the peer's settings allow. That is more than Disk has
-// while the peer cannot upload cold packs.
+// Space returns Disk with all the space that the peer may use. That is more than Disk has while
+// the peer cannot upload cold packs.
 func (v Vitals) Space() DiskVitals {
 	d := v.Disk
+	// A measured Max varies with other files, so it may differ from Disk while uploads work.
+	if c := v.Cold; c != nil && c.Bounded && c.Doubt == "" && c.Failure == "" {
+		return d
+	}
 	if v.Cold != nil && d.Used+d.Free < v.Cold.Max && !v.Cold.DiskIsClogged() {
 		d.Free, d.FullIn = v.Cold.Max-d.Used, 0
 	}
@@ -73,5 +81,6 @@ const (
 	StoreInUse   = "in_use"        // a member uses it
 	StoreUnused  = "unused"        // it is of this cluster, and no member uses it
 	StoreForeign = "other_cluster" // another cluster wrote it
-	StoreUnknown = "unknown"       // its cluster is unknown, or a member that is down may use it
+	StoreRecent  = "recently_used" // no member uses it, but a peer has in the last three hours
+	StoreUnknown = "unknown"       // it has no marker or token, or an absent peer may use it
 )

@@ -36,7 +36,7 @@ type Vitals struct {
 	Traffic *TrafficVitals `json:"traffic,omitempty"`
 
 	// Cold is nil without the setting storage.cold. With it, Disk describes all of the peer's
-	// content, and the space that storage.cold_max allows.
+	// content, and the space that storage.cold_max and the place allow.
 	Cold *ColdVitals `json:"cold,omitempty"`
 
 	// SetAside lists directories of consensus data from before this peer rejoined as a new member. The
@@ -195,7 +195,7 @@ type DiskVitals struct {
 	// FullIn is the number of seconds until the disk is full, at the growth rate of the last few days;
 	// 0: unknown or never.
 	FullIn int64 `json:"full_in"`
-	// Verified is when the last check of all blocks ended; zero: unknown, or never.
+	// Verified is when the last check of all blocks on the disk ended; zero: unknown, or never.
 	Verified time.Time `json:"verified,omitzero"`
 }
 

@@ -757,7 +757,7 @@ paths:
                 gateways: { type: array, items: { type: string } }
                 nodes: { type: array, items: { type: string } }
                 token: { type: string, description: The token for the source service or cluster. }
-                s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
+                s3: { type: object, description: "endpoint, region, key, secret and session.", properties: { bucket_in_host: { type: boolean, description: Send requests to BUCKET.HOST. } }, additionalProperties: { type: string } }
                 blocks_only: { type: boolean }
                 release: { type: boolean }
                 lost: { type: boolean, description: "With `release` it gives up what the cluster lacks, or a repository that is gone for good." }
@@ -825,7 +825,7 @@ paths:
               additionalProperties: false
               properties:
                 from: { type: string, description: "An absolute path or s3://BUCKET/PREFIX. Absent: the setting `backup.to`." }
-                s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
+                s3: { type: object, description: "endpoint, region, key, secret and session.", properties: { bucket_in_host: { type: boolean, description: Send requests to BUCKET.HOST. } }, additionalProperties: { type: string } }
       responses:
         "200":
           description: The snapshots.
@@ -1086,8 +1086,8 @@ paths:
     post:
       operationId: verify
       summary: >-
-        Read all blocks of this peer, or of the one in the header X-Underlay-Peer or the parameter
-        peer, and look for damage.
+        Read all blocks on the disk of this peer, or of the one in the header X-Underlay-Peer or the
+        parameter peer, and look for damage.
       parameters:
         - { name: repair, in: query, schema: { type: boolean }, description: Wait until the damaged blocks have come from other peers. }
         - { name: cold, in: query, schema: { type: boolean }, description: Also read all cold packs from their place. }
@@ -1120,7 +1120,7 @@ paths:
       summary: Delete a store that no member uses. All members must answer, and every pin must have a copy.
       parameters:
         - { name: store, in: path, required: true, schema: { type: string }, description: The store's ID. }
-        - { name: force, in: query, schema: { type: boolean }, description: "Delete it even if it was used in the last eight days, or does not name its cluster." }
+        - { name: force, in: query, schema: { type: boolean }, description: "Delete it even if it was used in the last eight days, or its state is `unknown`. A store that was used in the last three hours is never deleted." }
       responses:
         "204": { description: The store is deleted. }
         "400": { $ref: "#/components/responses/Error" }
@@ -2272,7 +2272,8 @@ components:
         store: { type: string, description: The ID of the peer's store and its prefix in the place. }
         place: { type: string }
         endpoint: { type: string }
-        max: { type: integer, description: The setting `storage.cold_max`. }
+        max: { type: integer, description: "The setting `storage.cold_max`, or less if `bounded`." }
+        bounded: { type: boolean, description: "The size of the place's volume, or a quota that is used up, lowers `max`." }
         bytes: { type: integer, description: The packs in the place. }
         waiting: { type: integer, description: Full packs that wait for their upload. }
         retired: { type: integer, description: The part of `bytes` that waits for deletion. }
@@ -2285,6 +2286,7 @@ components:
         archived_packs: { type: integer, description: Packs in an archive class of storage. }
         expires: { type: boolean, description: A rule of the bucket will delete objects. }
         other_disk: { type: boolean, description: A copy of the peer's disk uses its store. }
+        suspect: { type: boolean, description: "Damage was found in the store, and no check of all cold packs has passed since." }
         unused: { type: array, items: { type: string }, description: This cluster's stores without a member. From the last search by any member. }
     ColdStore:
       type: object
@@ -2293,7 +2295,7 @@ components:
       properties:
         id: { type: string }
         place: { type: string }
-        state: { type: string, enum: [in_use, unused, other_cluster, unknown], description: "`unknown`: it does not name its cluster, or a member that is down may use it." }
+        state: { type: string, enum: [in_use, recently_used, unused, other_cluster, unknown], description: "`recently_used`: no member uses it, but a peer has in the last three hours. `unknown`: it does not name its cluster or its last use, a member that is down may use it, or the cluster is a trial." }
         peer: { type: string, description: "The members that use the store, or else the peer that wrote it." }
         packs: { type: integer }
         bytes: { type: integer }
@@ -2505,7 +2507,7 @@ components:
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
             repaired: { type: integer, description: Blocks that were repaired since the peer's start. }
             full_in: { type: integer, description: "Seconds until the space is full, at the rate of the last days; 0: unknown or never." }
-            verified: { type: string, format: date-time, description: When the last check of all blocks ended. }
+            verified: { type: string, format: date-time, description: When the last check of all blocks on the disk ended. }
         memory:
           type: object
           required: [used, limit]

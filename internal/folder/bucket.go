@@ -3,9 +3,8 @@ package folder
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
+	"net/http"
 	"strings"
 	"sync/atomic"
 
@@ -16,7 +15,9 @@ import (
 
 	cloud "github.com/underlay/underlay/internal/aws"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/webget"
+	"github.com/underlay/underlay/internal/weburl"
 )
 
 // Bucket is a folder in an S3 bucket.
@@ -29,9 +30,24 @@ type Bucket struct {
 	onThrottle     func(why error)
 }
 
+// CheckAccess fails if the bucket of a place cannot be reached in the requested way.
+func CheckAccess(place string, access api.S3Access) error {
+	if !access.BucketInHost {
+		return nil
+	}
+	bucket, _, _ := strings.Cut(strings.TrimPrefix(place, "s3://"), "/")
+	if err := weburl.URL(access.Endpoint).CheckBucketInHost(bucket); err != nil {
+		return fmt.Errorf("s3.bucket_in_host: %w", err)
+	}
+	return nil
+}
+
 // openBucket returns the folder s3://BUCKET/PREFIX.
 func openBucket(ctx context.Context, place string, with Options) (*Bucket, error) {
 	access := with.S3
+	if err := CheckAccess(place, access); err != nil {
+		return nil, err
+	}
 	o := s3.Options{Region: cmp.Or(access.Region, "us-east-1")}
 	own := access.Endpoint == "" && access.Key == ""
 	if own {
@@ -44,7 +60,7 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 		}
 	}
 	if access.Endpoint != "" {
-		o.BaseEndpoint, o.UsePathStyle = &access.Endpoint, true
+		o.BaseEndpoint, o.UsePathStyle = &access.Endpoint, !access.BucketInHost
 	}
 	if access.Key != "" {
 		o.Credentials = credentials.NewStaticCredentialsProvider(access.Key, access.Secret,
@@ -57,7 +73,8 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 
 // newBucket returns a folder at the endpoint, in the region and with the credentials of o.
 func newBucket(place string, o s3.Options, with Options) *Bucket {
-	o.HTTPClient = cmp.Or(with.Client, webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout))
+	o.HTTPClient = keepingMethods(
+		cmp.Or(with.Client, webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout)))
 	o.Retryer, o.HTTPSignerV4 = newRetryer(), newSigner()
 	withSlash := strings.TrimSuffix(strings.TrimPrefix(place, "s3://"), "/") + "/"
 	name, prefix, _ := strings.Cut(withSlash, "/")
@@ -80,11 +97,7 @@ func (b *Bucket) List(ctx context.Context, dir string) (map[string]File, error) 
 	files := make(map[string]File)
 	in := &s3.ListObjectsV2Input{Bucket: b.name, Prefix: b.key(dir)}
 	for {
-		var page *s3.ListObjectsV2Output
-		err := b.do(ctx, func(client *s3.Client) (err error) {
-			page, err = client.ListObjectsV2(ctx, in)
-			return err
-		})
+		page, err := b.listPage(ctx, in)
 		if err != nil {
 			return nil, err
 		}
@@ -136,17 +149,30 @@ func (b *Bucket) head(ctx context.Context, name string) (object *s3.HeadObjectOu
 		object, err = client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b.name, Key: b.key(name)})
 		return err
 	})
-	return object, err
+	if err != nil {
+		return nil, b.confirmMissing(ctx, name, err)
+	}
+	if response := rawResponse(object.ResultMetadata); !describesObject(response) {
+		size, err := b.sizeOf(ctx, name, response)
+		object.ContentLength = &size
+		return object, err
+	}
+	return object, nil
 }
 
 // Remove implements [Folder]. A bucket with versions keeps the object as an earlier version.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
-	err := b.do(ctx, func(client *s3.Client) error {
-		_, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b.name, Key: b.key(name)})
+	var out *s3.DeleteObjectOutput
+	err := b.do(ctx, func(client *s3.Client) (err error) {
+		out, err = client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b.name, Key: b.key(name)})
 		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case codeOf(err) == "NoSuchKey",
+		err == nil && rawResponse(out.ResultMetadata).StatusCode == http.StatusNoContent:
 		return nil
+	case err == nil, statusOf(err) == http.StatusNotFound:
+		return b.confirm(ctx, name, absent)
 	}
 	return err
 }

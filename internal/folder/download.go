@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,8 @@ func (b *Bucket) ReadAt(ctx context.Context, name string, p []byte, offset int64
 	return n, err
 }
 
-// ReadWithExpiry is ReadAt, and also reports whether a rule of the bucket will delete the object.
+// ReadWithExpiry is ReadAt, and also reports whether the response announces the object's deletion.
+// See [Expiry.Deletes].
 func (b *Bucket) ReadWithExpiry(ctx context.Context, name string, p []byte,
 	offset int64) (n int, expires bool, err error) {
 	if offset < 0 {
@@ -63,6 +65,7 @@ type download struct {
 	ctx         context.Context
 	name        string
 	offset, end int64 // end is 0 for the rest of the object
+	bodyEnd     int64 // the offset at which the response must end
 	etag        *string
 	expires     bool
 	body        io.ReadCloser
@@ -77,18 +80,39 @@ func (d *download) request() error {
 	} else if d.offset > 0 {
 		in.Range = aws.String(fmt.Sprintf("bytes=%d-", d.offset))
 	}
-	return d.from.do(d.ctx, func(client *s3.Client) error {
-		object, err := client.GetObject(d.ctx, in)
-		if err != nil {
-			return err
-		}
-		if d.offset > 0 && object.ContentRange == nil {
-			return errors.Join(fmt.Errorf("read %s: the server does not support ranges", d.name),
-				object.Body.Close())
-		}
-		d.body, d.etag, d.expires = object.Body, object.ETag, aws.ToString(object.Expiration) != ""
-		return nil
+	var object *s3.GetObjectOutput
+	err := d.from.do(d.ctx, func(client *s3.Client) (err error) {
+		object, err = client.GetObject(d.ctx, in)
+		return err
 	})
+	if err != nil {
+		return d.from.confirmMissing(d.ctx, d.name, err)
+	}
+	if d.bodyEnd, err = d.endOf(rawResponse(object.ResultMetadata)); err != nil {
+		return errors.Join(err, object.Body.Close())
+	}
+	d.body, d.etag, d.expires = object.Body, object.ETag, announcesExpiry(object)
+	return nil
+}
+
+// endOf returns the offset at which a response ends. It refuses one with other than the requested
+// bytes.
+func (d *download) endOf(r *http.Response) (int64, error) {
+	if text := r.Header.Get("Content-Range"); text != "" {
+		var first, last, size int64
+		_, err := fmt.Sscanf(text, "bytes %d-%d/%d", &first, &last, &size)
+		if err != nil || first != d.offset || last+1 < min(cmp.Or(d.end, size), size) {
+			return 0, d.from.oddAnswer("it returns another range of " + d.name)
+		}
+		return last + 1, nil
+	}
+	switch {
+	case d.offset > 0:
+		return 0, d.from.oddAnswer("it ignores the requested range of " + d.name)
+	case describesObject(r) && (d.end == 0 || d.end == r.ContentLength):
+		return r.ContentLength, nil
+	}
+	return d.from.sizeOf(d.ctx, d.name, r)
 }
 
 func (d *download) Read(p []byte) (int, error) {
@@ -97,6 +121,9 @@ func (d *download) Read(p []byte) (int, error) {
 		d.offset += int64(n)
 		if n > 0 {
 			d.failures = 0
+		}
+		if err == io.EOF && d.offset < d.bodyEnd { // a proxy has ended a broken response properly
+			err = io.ErrUnexpectedEOF
 		}
 		if err == nil || err == io.EOF {
 			return n, err

@@ -16,25 +16,25 @@ func (m *packMaintainer) serveCold(ctx context.Context, hooks packs.ColdHooks) {
 		}
 		return writeColdSpec(m.node.Repo.Path())
 	}
-	m.store.ServeCold(ctx, hooks)
+	m.store.Tier().Serve(ctx, hooks)
 }
 
 // ColdSpace describes the cold packs of a node, and the disk in front of them.
 type ColdSpace struct {
 	packs.ColdStatus
-	Max int64 // storage.cold_max
+	Max     int64 // storage.cold_max, or less if Bounded
+	Bounded bool  // the space in the place lowers Max
 	// DiskUsed is the size of the blocks on the disk, without the cache. It may grow to DiskMax.
 	DiskUsed, DiskMax int64
 }
 
 // coldSpace returns nil for a store without a place.
 func (m *packMaintainer) coldSpace() (_ *ColdSpace, err error) {
-	status, ok := m.store.ColdStatus()
-	if !ok {
+	if !m.store.HasCold() {
 		return nil, nil
 	}
-	c := &ColdSpace{ColdStatus: status}
-	c.Max, _ = m.store.Capacity()
+	c := &ColdSpace{ColdStatus: m.store.Tier().Status()}
+	c.Max, c.Bounded = m.store.ColdLimit()
 	c.DiskUsed, c.DiskMax, err = m.store.DiskSpace()
 	return c, err
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
@@ -26,6 +27,7 @@ import (
 	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
@@ -58,13 +60,15 @@ type LocalPins struct {
 	node       *core.IpfsNode
 	local      ipld.DAGService // the local blocks only
 	readAhead  *readahead.Service
+	cold       *coldread.Reads
 	pinner     *localPinner
 	store      blockStore
 	guard      *protectedStore
 	originRule reach.Rule // restricts which origins the node dials
 	locks      cidLocks
 	proofs     *proofs
-	refetch    func() // see OnDamage
+	reads      *lru.Cache[cid.Cid, time.Time] // see Distrust
+	refetch    func()                         // see OnDamage
 
 	protected  []Roots
 	mayCollect func() error // see CollectOnlyIf
@@ -84,8 +88,10 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 			node.Blockstore)
 	}
 	guard.syncPins = local.table.sync
+	reads, _ := lru.New[cid.Cid, time.Time](maxReads) // fails only without a size
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
+		cold: ColdReads(node), reads: reads,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
 		readAhead: readahead.New(node.Blocks, nil), mayCollect: func() error { return nil },
 	}
@@ -137,6 +143,9 @@ func wantedMode(wanted clusterapi.Pin) pin.Mode {
 // IsSingleStoredBlock reports whether all of a pin's blocks are local, using one read. It may
 // return false although they are.
 func (p *LocalPins) IsSingleStoredBlock(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
+	if err := p.cold.CheckSuspect(ctx, wanted.Cid.Cid); err != nil {
+		return false, err
+	}
 	if c := wanted.Cid.Cid; c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
 			return true, nil
@@ -215,6 +224,9 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	if err != nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}
+	if err != nil {
+		p.reads.Remove(pin.Cid.Cid) // the next attempt is a repair
+	}
 	cancel(nil)
 	helpers.Wait()
 	// A caller with an inspector is already taking content in pieces.
@@ -230,6 +242,13 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 
 func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
 	session := sharedGetter{merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx), o.Sharing}
+	cold := p.cold
+	if p.isRepair(pin.Cid.Cid) {
+		cold = nil
+	}
+	if err := cold.CheckSuspect(ctx, pin.Cid.Cid); err != nil {
+		return err
+	}
 	var root ipld.Node
 	_, _, err := inspect(o.Inspector, pin.Cid.Cid, func() (_ []*ipld.Link, _ int, err error) {
 		if root, err = session.Get(ctx, pin.Cid.Cid); err != nil {
@@ -243,7 +262,7 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 	visits := p.newVisits()
 	defer visits.Close()
 	f := &countedFetch{session: session, store: p.store, progress: o.Progress, client: trackerOf(ctx),
-		base:  newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid),
+		base: newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid), cold: cold,
 		local: p.node.Blockstore, onMissing: o.OnMissing, workers: make(chan struct{}, fetchWorkers)}
 	if o.Linked != nil && o.Inspector == nil && f.client == nil {
 		f.skip = func(ctx context.Context, c cid.Cid) (bool, error) {

@@ -121,6 +121,14 @@ func (p *LocalPins) Losses() packs.Losses { return p.store.Losses() }
 // Doubt returns the reason why the node's cold blocks do not count, or nil.
 func (p *LocalPins) Doubt() error { return p.store.doubt() }
 
+// PlaceFails is packs.Tier.PlaceFails for the node's store.
+func (p *LocalPins) PlaceFails() (fails, lasting bool) {
+	if store, packed := p.store.(packStore); packed {
+		return store.Tier().PlaceFails()
+	}
+	return false, false
+}
+
 // AllChecked reports whether no copy is unchecked.
 func (p *LocalPins) AllChecked() bool {
 	checked, _ := p.proofs.summary()
@@ -174,6 +182,7 @@ func (p *LocalPins) PinLocally(ctx context.Context, wanted clusterapi.Pin) error
 			return err
 		}
 	}
+	p.noteRead(ctx, c)
 	if err := p.pinner.PinWithMode(ctx, c, wantedMode(wanted), ""); err != nil {
 		return err
 	}

@@ -14,11 +14,33 @@ import (
 	"github.com/underlay/underlay/internal/callopts"
 	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/coldread"
 )
 
-// withReadAhead serves the commands that walk DAGs on a copy of a node that reads ahead.
+// withReadAhead serves the commands that walk DAGs on copies of a node that read ahead. Commands
+// that need only links get placeholders there.
 func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handler, error) {
-	service := readahead.New(node.Blocks, ipfs.ColdReads(node))
+	cold, outline := ipfs.ColdReads(node), withPlaceholders(node)
+	service := readahead.New(node.Blocks, cold)
+	content, err := readingAhead(k, node, service)
+	if err != nil {
+		return nil, err
+	}
+	links, err := readingAhead(k, outline, service.With(outline.Blocks, withoutLeaves{cold}))
+	if err != nil {
+		return nil, err
+	}
+	return choose(needsOnlyLinks, links, choose(walks, content, others)), nil
+}
+
+// withoutLeaves keeps the leaves that have placeholders from being hinted.
+type withoutLeaves struct{ *coldread.Reads }
+
+// IsCold implements readahead.Cold.
+func (w withoutLeaves) IsCold(c cid.Cid) bool { return w.Reads.IsCold(c) && !w.IsColdLeaf(c) }
+
+// readingAhead serves all commands on a copy of a node, which reads its DAGs from a service.
+func readingAhead(k kubo, node *core.IpfsNode, service *readahead.Service) (http.Handler, error) {
 	node = ipfs.CopyNode(node)
 	allowed := ipfs.DenylistsOf(node).Blocks(service.Blocks)
 	node.DAG = boundSessions{merkledag.NewDAGService(allowed)}
@@ -28,7 +50,14 @@ func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handl
 	if err != nil {
 		return nil, err
 	}
-	wrap := func(run cmds.Function) cmds.Function {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		commands.ServeHTTP(w, withWrapper(r, readAheadInto(w, service)))
+	}), nil
+}
+
+// readAheadInto returns the wrapper of a command that walks DAGs, and whose response is w.
+func readAheadInto(w http.ResponseWriter, service *readahead.Service) wrapper {
+	return func(run cmds.Function) cmds.Function {
 		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 			scope := scopeOf(req)
 			ctx, reader := service.Start(req.Context)
@@ -37,16 +66,9 @@ func withReadAhead(k kubo, node *core.IpfsNode, others http.Handler) (http.Handl
 			changed.Context = callopts.With(ctx, func(o *callOptions) {
 				o.onResolved = func(c cid.Cid) { reader.Add(readahead.Link{Cid: c, Scope: scope}) }
 			})
-			return run(&changed, res, env)
+			return run(&changed, &directEmitter{ResponseEmitter: res, w: w}, env)
 		}
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !traitsOf(commandOf(r)).walks {
-			others.ServeHTTP(w, r)
-			return
-		}
-		commands.ServeHTTP(w, withWrapper(r, wrap))
-	}), nil
 }
 
 // reportingResolver reports the blocks to which the arguments of a command lead.

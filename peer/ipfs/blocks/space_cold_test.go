@@ -17,19 +17,23 @@ import (
 
 // openCold returns a store with a directory as its place. mayUpload is the answer to each round.
 func openCold(t *testing.T, limits Limits, mayUpload error) *Store {
+	return openColdIn(t, cold.Options{Place: t.TempDir()}, limits, mayUpload)
+}
+
+func openColdIn(t *testing.T, place cold.Options, limits Limits, mayUpload error) *Store {
 	s, err := Open(Options{Repo: t.TempDir(), Limits: limits,
-		Cold: &packs.ColdOptions{Place: cold.New(cold.Options{Place: t.TempDir()}), Round: time.Minute}})
+		Cold: &packs.ColdOptions{Place: cold.New(place), Round: time.Minute}})
 	testkit.Must(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		s.ServeCold(ctx, packs.ColdHooks{MayUpload: func(context.Context) error { return mayUpload },
+		s.Tier().Serve(ctx, packs.ColdHooks{MayUpload: func(context.Context) error { return mayUpload },
 			Owner: func(context.Context) (string, string) { return "cluster", "peer" }})
 	})
 	t.Cleanup(func() { stop(); running.Wait(); _ = s.Close() })
 	testkit.Eventually(t, time.Minute, "the first round", func() bool {
-		status, _ := s.ColdStatus()
-		return status.Failure != nil || s.UsesPlace()
+		status := s.Tier().Status()
+		return status.Failure != nil || s.Tier().UsesPlace()
 	})
 	return s
 }

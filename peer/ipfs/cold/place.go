@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
@@ -29,6 +30,8 @@ type Options struct {
 	S3     api.S3Access
 	Data   string       // the peer's data directory, whose disk a write never fills
 	Client *http.Client // may be nil
+	// Measure measures the volume of a directory; nil: [disk.Measure].
+	Measure func(path string) (disk.Space, error)
 }
 
 // Place is a bucket or a directory with stores. Its methods may be called from any goroutine.
@@ -91,7 +94,7 @@ func (p *Place) open(ctx context.Context) (folder.Direct, error) {
 		return f, nil
 	}
 	f, err := folder.Open(ctx, p.opts.Place,
-		folder.Options{S3: p.opts.S3, Client: p.opts.Client, Data: p.opts.Data})
+		folder.Options{S3: p.opts.S3, Client: p.opts.Client, Data: p.opts.Data, NeverCreate: true})
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"path"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/underlay/underlay/internal/folder"
 )
@@ -28,14 +27,16 @@ const (
 // Store is the prefix of one folder of packs, with its local record. Its methods may be
 // called from any goroutine.
 type Store struct {
-	place   *Place
-	id      string
-	dir     string // on the disk
-	expires atomic.Bool
-	ahead   readAhead
+	place  *Place
+	id     string
+	dir    string // on the disk
+	expiry expiry
+	ahead  readAhead
+	volume volumeGauge
 
-	mu    sync.Mutex
-	state state
+	changing sync.Mutex // held during a change of state, and taken before mu
+	mu       sync.Mutex
+	state    state
 }
 
 // ID returns the ID of the store.
@@ -65,6 +66,24 @@ func (s *Store) path(parts ...string) string { return s.id + "/" + path.Join(par
 func (s *Store) packPath(name string) string { return s.path(packsDir, name+packSuffix) }
 
 func (s *Store) listPath(name string) string { return s.path(listsDir, name+listSuffix) }
+
+// isOfStore reports whether a store may have written a file below its prefix. File servers and
+// their clients add others, such as .DS_Store.
+func isOfStore(file string) bool {
+	file = strings.TrimSuffix(file, folder.PartialSuffix)
+	switch dir, name, _ := strings.Cut(file, "/"); dir {
+	case packsDir:
+		name, ok := strings.CutSuffix(name, packSuffix)
+		return ok && IsName(name)
+	case listsDir:
+		name, ok := strings.CutSuffix(name, listSuffix)
+		return ok && IsName(name)
+	case tokenDir:
+		_, random, _ := strings.Cut(name, "-")
+		return !timeOf(name).IsZero() && isHex(random, idBytes)
+	}
+	return file == markerName
+}
 
 // Describe returns the path or the URL of a pack, for messages.
 func (s *Store) Describe(name string) string {
@@ -116,6 +135,15 @@ func (s *Store) ReadList(ctx context.Context, name string) ([]byte, error) {
 	return s.place.readAll(ctx, s.listPath(name), maxListBytes)
 }
 
+// ReadInList is ReadNow for a range of a pack's list.
+func (s *Store) ReadInList(ctx context.Context, r Range) ([]byte, error) {
+	got, err := s.place.read(ctx, s.place.others, s.listPath(r.Name), int64(r.Offset), int(r.Length))
+	if err != nil {
+		return nil, err
+	}
+	return got.data, nil
+}
+
 // Listing has the objects of one kind.
 type Listing struct {
 	Objects map[string]folder.File // by name
@@ -138,11 +166,9 @@ func (s *Store) listObjects(ctx context.Context, dir, suffix string) (Listing, e
 	all := Listing{Objects: make(map[string]folder.File, len(files))}
 	for file, info := range files {
 		file, partial := strings.CutSuffix(path.Base(file), folder.PartialSuffix)
-		switch name, ok := strings.CutSuffix(file, suffix); {
-		case !ok || !IsName(name):
-		case partial:
+		if name := strings.TrimSuffix(file, suffix); partial {
 			all.Partial = append(all.Partial, name)
-		default:
+		} else {
 			all.Objects[name] = info
 		}
 	}
@@ -155,9 +181,6 @@ func (s *Store) list(ctx context.Context, dir string, few bool) (map[string]fold
 		return nil, err
 	}
 	files, err := s.place.list(ctx, s.path(dir), few)
-	if errors.Is(err, fs.ErrNotExist) && s.place.IsDirectory() && !s.InUse() {
-		return nil, nil // the first write creates it
-	}
 	if err == nil {
 		err = s.checkMounted(ctx)
 	}

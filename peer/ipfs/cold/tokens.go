@@ -14,11 +14,18 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/folder"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // A copy of a disk has the same store as the original, whose objects it may take for garbage.
 // Each running disk therefore replaces its token in every round. One that keeps finding new tokens
 // of others deletes nothing. That needs neither conditional writes nor clocks that agree.
+
+// DefaultRound is the time of a round. Only tests choose another.
+const DefaultRound = time.Hour
+
+// maxListingLag bounds the pauses for a place whose listings lag behind its writes.
+const maxListingLag = 16 * time.Second
 
 // Owner is the content of a store's marker.
 type Owner struct {
@@ -83,6 +90,7 @@ func without(all, some []string) []string {
 // of a round has passed. Its success shows that the key may write, delete and list. Only one
 // goroutine may call it.
 func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
+	_ = s.Measure(ctx) // so that a new store never promises more; uploads report a failure
 	if err := s.mark(ctx, owner); err != nil {
 		return err
 	}
@@ -102,6 +110,14 @@ func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
 		writeErr = s.removeOwn(ctx, token)
 	}
 	found, err := s.tokens(ctx)
+	for pause := time.Second; err == nil && writeErr == nil && !slices.Contains(found, token); {
+		if pause > maxListingLag || !syncs.Sleep(ctx, pause) {
+			return fmt.Errorf("%s does not list a file that it has just taken; check the place, and "+
+				"any proxy before it", s.place)
+		}
+		pause *= 4
+		found, err = s.tokens(ctx)
+	}
 	if err != nil {
 		return cmp.Or(writeErr, err)
 	}
@@ -112,7 +128,7 @@ func (s *Store) Renew(ctx context.Context, owner Owner, counts bool) error {
 			st.Quiet++
 		}
 		if len(without(foreign, st.Foreign)) > 0 {
-			st.Quiet = 0
+			st.Quiet, st.Watched = 0, false
 		}
 		st.Own, st.Foreign = without(st.Own, without(st.Own, found)), foreign
 	}))
@@ -164,10 +180,16 @@ func (s *Store) mark(ctx context.Context, owner Owner) error {
 	if err == nil {
 		err = s.place.put(ctx, s.path(markerName), raw)
 	}
+	if errors.Is(err, folder.ErrFull) && s.InUse() {
+		return nil // only rounds can free the place, and their empty tokens may still fit
+	}
 	if err != nil && !errors.Is(err, folder.ErrLocked) {
 		return err
 	}
-	return s.change(func(st *state) { st.Place, st.Owner = s.place.address(), owner })
+	return s.change(func(st *state) {
+		st.Watched = st.Watched || st.markIn(s.place) == unmarked // it has no objects yet
+		st.becomeMarked(s.place, owner)
+	})
 }
 
 // timeOf returns when a token was written, by the clock of its disk; zero: unknown.

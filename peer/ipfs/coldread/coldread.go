@@ -1,5 +1,6 @@
 // Package coldread serves the readers of cold blocks. It passes on their hints, limits the requests
-// of anonymous visitors, and gets a visitor's block from the members if the place fails.
+// of anonymous visitors, and gets a visitor's block from the members if the place fails. Readers
+// that need only links get placeholders for cold leaves.
 //
 // Promise: anonymous visitors cause at most 100 requests a second for cold blocks below 64 KiB, in
 // this peer's place and in those of the members together. Larger blocks are not limited, because
@@ -44,7 +45,11 @@ var errTooMany = fmt.Errorf("%w: anonymous visitors request more than %d small c
 type Index interface {
 	ColdSize(multihash.Multihash) (size int, cold bool)
 	Hint(...multihash.Multihash)
+	CheckSuspect(context.Context, multihash.Multihash) error
 	IsLeaf(cid.Cid) bool
+	Keep(multihash.Multihash) (leaf bool, err error)
+	Unconfirmed(multihash.Multihash) bool
+	ConfirmedSize(multihash.Multihash) (size int, confirmed bool)
 }
 
 // Reads serves the readers of one node. Any goroutine may use it. Its nil value has no cold blocks
@@ -74,7 +79,36 @@ func (r *Reads) IsCold(c cid.Cid) bool {
 }
 
 // IsColdLeaf reports whether a block is cold and has no links, so that a walk need not read it.
-func (r *Reads) IsColdLeaf(c cid.Cid) bool { return r.IsCold(c) && r.index.IsLeaf(c) }
+func (r *Reads) IsColdLeaf(c cid.Cid) bool { return r.IsCold(c) && r.isLeaf(c) }
+
+func (r *Reads) isLeaf(c cid.Cid) bool { return c.Type() == cid.Raw || r.index.IsLeaf(c) }
+
+// IsUnconfirmed reports whether a block is cold, and a write may not rely on its object. It asks
+// the place at most once a minute for each object.
+func (r *Reads) IsUnconfirmed(c cid.Cid) bool {
+	return r.Enabled() && r.index.Unconfirmed(c.Hash())
+}
+
+// Doubt returns packs.ErrCannotRead for a cold block while the place is in doubt. It sends no
+// request.
+func (r *Reads) Doubt(c cid.Cid) error {
+	if r.Enabled() {
+		if _, err := r.index.Keep(c.Hash()); errors.Is(err, packs.ErrCannotRead) {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckSuspect is for a write that relies on a stored block without putting it. After damage in the
+// peer's cold store it reads a cold block, which then counts as missing if it is damaged. An error
+// means that the block could not be read.
+func (r *Reads) CheckSuspect(ctx context.Context, c cid.Cid) error {
+	if !r.Enabled() {
+		return nil
+	}
+	return r.index.CheckSuspect(ctx, c.Hash())
+}
 
 func (r *Reads) size(c cid.Cid) (size int, cold bool) {
 	if !r.Enabled() {

@@ -25,6 +25,7 @@ type allCold struct {
 	blockstore.Blockstore
 	size    int
 	failure error
+	gone    bool // the place does not confirm the objects
 	hints   int
 	puts    int
 }
@@ -32,9 +33,13 @@ type allCold struct {
 func (s *allCold) ColdSize(multihash.Multihash) (int, bool) { return s.size, true }
 func (s *allCold) Hint(all ...multihash.Multihash)          { s.hints += len(all) }
 func (s *allCold) IsLeaf(cid.Cid) bool                      { return true }
+func (s *allCold) Keep(multihash.Multihash) (bool, error)   { return true, nil }
+func (s *allCold) Unconfirmed(multihash.Multihash) bool     { return s.gone }
 func (s *allCold) Put(context.Context, block.Block) error   { s.puts++; return nil }
 
 func (s *allCold) Get(context.Context, cid.Cid) (block.Block, error) { return nil, s.failure }
+
+func (s *allCold) ConfirmedSize(multihash.Multihash) (int, bool) { return s.size, !s.gone }
 
 func numbered(i int) cid.Cid { return block.NewBlock([]byte(strconv.Itoa(i))).Cid() }
 
@@ -103,3 +108,5 @@ func TestOnlyVisitorsAskTheMembers(t *testing.T) {
 		}
 	}
 }
+
+func (*allCold) CheckSuspect(context.Context, multihash.Multihash) error { return nil }

@@ -18,19 +18,25 @@ import (
 func TestBlocksThatStayDamagedDoNotBlockOthers(t *testing.T) {
 	d := withBucket(t)
 	d.fullAt = 64 << 10
-	all := blocks(t, 1, slices.Repeat([]int{20}, rescuesPerRound+1)...)
+	all := blocks(t, 1, slices.Repeat([]int{20}, recheckBatch+1)...)
 	put(t, d.Store, Kept, slices.Concat(all, blocks(t, 2, int(d.fullAt)))...)
 	endPack(t, d.Store)
 	d.chill()
 	key := d.objects("packs")[0]
 	content, _ := d.bucket.Get(key)
 	d.bucket.Put(key, make([]byte, len(content)))
-	testkit.Must(t, d.VerifyCold(t.Context(), func(Progress) {}))
+	testkit.Must(t, d.Tier().Verify(t.Context(), func(Progress) {}))
 	last := slices.MaxFunc(all, func(a, b Block) int { return bytes.Compare(a.Hash, b.Hash) })
 	mended := make([]byte, len(content))
 	copy(mended[bytes.Index(content, last.Data):], last.Data)
+	for range newTries {
+		testkit.Must(t, d.cold.recheck(t.Context()))
+	}
+	d.cold.rechecks.latest = packEntry{} // as after a restart
 	d.bucket.Put(key, mended)
-	d.rounds(2)
+	for range len(all) + 1 { // the large block is damaged too
+		testkit.Must(t, d.cold.recheck(t.Context()))
+	}
 	want(t, d.Store, all, 1, "after one block was restored")
 }
 
@@ -72,12 +78,12 @@ func TestDamageNeedsTwoWrongAnswers(t *testing.T) {
 	})
 	want(t, d.Store, all, len(all), "after one wrong answer")
 	d.bucket.Put(key, damaged)
-	testkit.Must(t, d.VerifyCold(t.Context(), func(Progress) {}))
+	testkit.Must(t, d.Tier().Verify(t.Context(), func(Progress) {}))
 	if missing := d.Stats().Missing; missing != 1 {
 		t.Errorf("verify has found %d damaged blocks", missing)
 	}
 	d.bucket.Put(key, content)
-	d.rounds(1)
+	testkit.Must(t, d.cold.recheck(t.Context()))
 	want(t, d.Store, all, len(all), "after the object was restored")
 }
 
@@ -86,7 +92,7 @@ func TestAnUnreadableObjectHoldsUpNoOther(t *testing.T) {
 	all := d.putCold(1, 2)
 	d.sweepAllBut(all[0], all[4])
 	d.free.Store(testPack)
-	first := d.cold.matching((*pack).isCold)[0].object.name
+	first := d.cold.packs.matching(tierEntry.isNeededCold)[0].object.name
 	d.refuse(func(r *http.Request) bool { return strings.Contains(r.URL.Path, first) })
 	if err := d.tryRound(true); err == nil || !strings.Contains(err.Error(), first) {
 		t.Errorf("the round does not name it: %v", err)
@@ -101,8 +107,8 @@ func TestADirectoryIsVerifiedLikeADisk(t *testing.T) {
 		"on request": func(d *coldDisk) error { return d.Verify(t.Context(), noThrottle, func(Progress) {}) },
 		"regularly": func(d *coldDisk) error {
 			d.cold.opts.Round = time.Microsecond
-			return errors.Join(d.scrubDirectory(t.Context(), 2*time.Microsecond),
-				d.scrubDirectory(t.Context(), 2*time.Microsecond))
+			return errors.Join(d.cold.scrubDirectory(t.Context(), 2*time.Microsecond),
+				d.cold.scrubDirectory(t.Context(), 2*time.Microsecond))
 		},
 	} {
 		d := withDirectory(t)

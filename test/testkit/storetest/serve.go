@@ -46,6 +46,10 @@ func noContent(w http.ResponseWriter) { w.WriteHeader(http.StatusNoContent) }
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var hook Hook
 	s.locked(func() { s.requests, hook = s.requests+1, s.hook })
+	s.serve(w, r, hook)
+}
+
+func (s *Store) serve(w http.ResponseWriter, r *http.Request, hook Hook) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		refuse(http.StatusBadRequest, "IncompleteBody", err.Error())(w)
@@ -113,6 +117,8 @@ func (s *Store) route(r request) reply {
 	switch {
 	case r.key == "" && r.Method == http.MethodGet && query.Get("list-type") == "2":
 		return s.list(query.Get("prefix"), query.Get("continuation-token"))
+	case r.key == "" && r.Method == http.MethodGet && query.Has("lifecycle"):
+		return s.lifecycle()
 	case r.key == "":
 	case r.Method == http.MethodGet, r.Method == http.MethodHead:
 		return s.read(r)
@@ -163,7 +169,7 @@ func (s *Store) read(r request) reply {
 	if found == nil {
 		return refuse(http.StatusNotFound, "NoSuchKey", "no such object")
 	}
-	o := *found
+	o, expiry := *found, s.expiryHeader()
 	first, _, _ := strings.Cut(strings.TrimPrefix(r.Header.Get("Range"), "bytes="), "-")
 	start, err := strconv.Atoi(first)
 	switch match := r.Header.Get("If-Match"); {
@@ -180,6 +186,7 @@ func (s *Store) read(r request) reply {
 	}
 	return func(w http.ResponseWriter) {
 		maps.Copy(w.Header(), o.metadata)
+		maps.Copy(w.Header(), expiry)
 		w.Header().Set("ETag", o.etag)
 		if o.class != "STANDARD" {
 			w.Header().Set("X-Amz-Storage-Class", o.class)
@@ -226,6 +233,9 @@ func (m inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 	m.to.ServeHTTP(recorder, in)
 	response := recorder.Result()
 	response.Request = r
+	if response.ContentLength < 0 && recorder.Body.Len() == 0 && r.Method == http.MethodPut {
+		response.ContentLength = 0 // as net/http's server announces it
+	}
 	if r.Method == http.MethodHead {
 		response.Body = http.NoBody
 	} else if response.ContentLength > int64(recorder.Body.Len()) {
