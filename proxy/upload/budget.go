@@ -61,6 +61,8 @@ type Budget struct {
 	growing    atomic.Int64
 	maxGrowing int64
 	spools     spoolSpace
+	// visitors admits the uploads of the public gateway to this budget. It has no visitors itself.
+	visitors *Budget
 
 	maxPause, freePause, wait time.Duration
 	spaceNeeded               atomic.Int64 // the Unix time of the last EndPaused
@@ -73,6 +75,12 @@ type Budget struct {
 // NewBudget returns a budget of some bytes. Uploads may pause for maxPause, and wait for memory for
 // at most half of that.
 func NewBudget(bytes int64, maxPause time.Duration, log *slog.Logger) *Budget {
+	b := newBudget(bytes, maxPause, log)
+	b.visitors = newBudget(visitorBytes(bytes), visitorPause, log)
+	return b
+}
+
+func newBudget(bytes int64, maxPause time.Duration, log *slog.Logger) *Budget {
 	wait := min(maxWait, maxPause/2)
 	return &Budget{
 		small: pool{size: bytes / 16 * 3}, quick: pool{size: bytes / 16},
