@@ -74,6 +74,8 @@ ingress:
   # Printed links use the first host. The others may be wildcards.
   hosts: []
   className: ""
+  # By default the chart makes ingress-nginx pass uploads of any size, and turns its access log off,
+  # because queries have the secrets of links. Your annotations replace those defaults.
   annotations: {}
   # Name of a Secret with the certificate of these hosts; empty: plain HTTP.
   tlsSecret: ""

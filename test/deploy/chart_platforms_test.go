@@ -119,3 +119,16 @@ func TestChartProxiesOfS3(t *testing.T) {
 		}
 	}
 }
+
+// The ingress streams uploads of any size, unless the operator sets a limit. It logs no link.
+func TestChartIngressPassesUploads(t *testing.T) {
+	const nginx = "nginx.ingress.kubernetes.io/"
+	for own, size := range map[string]string{`{}`: "0", `{"` + nginx + `proxy-body-size": "9m"}`: "9m"} {
+		got := renderChart(t, chart, "--set", "ingress.enabled=true,ingress.hosts={a.test}",
+			"--set-json", "ingress.annotations="+own)["Ingress/underlay"].Metadata.Annotations
+		if got[nginx+"proxy-body-size"] != size || got[nginx+"proxy-request-buffering"] != "off" ||
+			got[nginx+"enable-access-log"] != "false" {
+			t.Errorf("%s: got the annotations %v", own, got)
+		}
+	}
+}

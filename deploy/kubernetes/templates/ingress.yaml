@@ -1,11 +1,17 @@
 {{- if .Values.ingress.enabled -}}
 {{- $name := include "underlay.name" . -}}
+{{- /* By default nginx refuses uploads above 1 MB, stores each body before its link is checked, and
+logs queries, which have the secrets of links. */ -}}
+{{- $defaults := dict
+  "nginx.ingress.kubernetes.io/proxy-body-size" "0"
+  "nginx.ingress.kubernetes.io/proxy-request-buffering" "off"
+  "nginx.ingress.kubernetes.io/enable-access-log" "false" -}}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ $name }}
   {{- include "underlay.metadata" . | nindent 2 }}
-  annotations: {{- toYaml .Values.ingress.annotations | nindent 4 }}
+  annotations: {{- merge (dict) (.Values.ingress.annotations | default (dict)) $defaults | toYaml | nindent 4 }}
 spec:
   {{- with .Values.ingress.className }}
   ingressClassName: {{ quote . }}
