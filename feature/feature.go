@@ -24,6 +24,7 @@ type Feature struct {
 	Handler http.Handler
 	// Gateway serves links on the public gateway, by their paths below gatewayconf.PrivatePath. The
 	// handlers authorize their requests. The gateway limits them, and keeps them out of caches.
+	// The handler of gatewayconf.UploadPath takes its memory with upload.Budget.ServeVisitor.
 	Gateway map[string]http.Handler
 	// Serve runs on every member until its context ends, which is after the last client's request. It
 	// acts for the operator, as do the LeaderTasks. A request acts for its caller.

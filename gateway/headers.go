@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
 // Headers that cross-origin pages may send and read, besides those that browsers always allow.
@@ -53,7 +55,13 @@ func headers(configured map[string][]string) step {
 			maps.Copy(h, all)
 			if r.Method != http.MethodOptions {
 				next.ServeHTTP(w, r)
-			} else if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
+				return
+			}
+			if r.URL.Path == gatewayconf.UploadPath {
+				h.Set("Allow", "POST, OPTIONS")
+				h.Set("Access-Control-Allow-Methods", "POST, OPTIONS")
+			}
+			if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
 				// No header grants a request extra privileges here.
 				h.Set("Access-Control-Allow-Headers", h.Get("Access-Control-Allow-Headers")+", "+asked)
 				h.Add("Vary", "Access-Control-Request-Headers")

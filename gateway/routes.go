@@ -94,6 +94,7 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		limit.Clients,           // each client has limits
 		catchUp(o.Sites),        // acknowledged names and denials are in force
 		o.Sites.Wrap,            // certificate challenges, domain checks, HTTPS
+		uploadLinks(o.Private),  // they need no key, no allowance and no slot
 		meter,                   // all other responses count towards the peer's traffic
 		// Cached files skip the steps below, if the host needs no lookup or is a known name.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// bodyTimeout bounds the wait for a request body. No request to the gateway needs a large one.
+	// bodyTimeout bounds the wait for a request body. Only uploads have a large one; see Uploads.
 	bodyTimeout = 10 * time.Second
 	// drainTimeout and drainBytes bound the reading of a request body that is not used.
 	drainTimeout = 500 * time.Millisecond

@@ -43,3 +43,7 @@ func Paths() []string { return []string{"/ipfs", "/ipns", "/routing/v1"} }
 // PrivatePath is the path below which features serve links that must stay private. Their secrets
 // belong in the query.
 const PrivatePath = "/_underlay/"
+
+// UploadPath is the path of upload links. A POST to it needs no gateway key and no work slot, and
+// may take any time.
+const UploadPath = PrivatePath + "upload"

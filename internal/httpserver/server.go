@@ -88,7 +88,7 @@ func New(l net.Listener, o Options) *Server {
 	}
 	s.base, s.cancelRequests = context.WithCancel(context.Background())
 	s.closing, s.close = context.WithCancel(context.Background())
-	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Stalls.wrap(o.Handler))))
+	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Stalls.Wrap(o.Handler))))
 	configure := func() *http.Server { return s.configure(o, handler) }
 	s.hijacked = &hijackedConns{configure: configure, conns: s.conns, http2: o.ClearHTTP2,
 		tunnels: o.Tunnels, servers: make(map[*http.Server]bool)}

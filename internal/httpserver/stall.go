@@ -34,9 +34,10 @@ type StallOptions struct {
 	MayPause func(*http.Request) bool
 }
 
-// wrap limits the pauses of request bodies, and of HTTP/2 responses, which have their own flow
-// control. [conn.send] limits those of the connection.
-func (s StallOptions) wrap(next http.Handler) http.Handler {
+// Wrap limits the pauses of request bodies, and of HTTP/2 responses, which have their own flow
+// control. A server without Options.Stalls may use it for single routes. Only that option limits
+// the pauses of the connection's writes.
+func (s StallOptions) Wrap(next http.Handler) http.Handler {
 	if s.Timeout == 0 {
 		return next
 	}
