@@ -16,6 +16,21 @@ type Account struct {
 	Quota
 }
 
+// AccountUsage is the content that an account stores, with or without a quota. Its sizes are
+// approximate, and count one copy. A pin counts once for each account that has a claim on it.
+type AccountUsage struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// Pins includes the pins of the account's pinning requests, names, objects and mirrors.
+	Pins  uint64 `json:"pins"`
+	Bytes uint64 `json:"bytes"`
+	// Unmeasured is the number of those pins whose size is unknown, and therefore missing from Bytes.
+	Unmeasured uint64 `json:"unmeasured"`
+	// FileBytes is the size of the account's `ipfs files`. The shared tree counts for the operator.
+	FileBytes       uint64 `json:"file_bytes"`
+	FilesUnmeasured bool   `json:"files_unmeasured,omitempty"` // the size of the files is unknown
+}
+
 // AccountRequest updates an account. Only the fields that are set change.
 type AccountRequest struct {
 	Name     string          `json:"name,omitempty"`

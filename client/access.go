@@ -69,6 +69,12 @@ func (c *Client) Accounts(ctx context.Context) ([]api.Account, error) {
 	return call[[]api.Account](ctx, c, route("GET /access/accounts"))
 }
 
+// AccountUsage lists the pins and bytes of all accounts, the largest first. The peer reads all pins
+// for each call.
+func (c *Client) AccountUsage(ctx context.Context) ([]api.AccountUsage, error) {
+	return call[[]api.AccountUsage](ctx, c, route("GET /access/usage"))
+}
+
 // ChangeAccount updates the account with the given name or ID.
 func (c *Client) ChangeAccount(ctx context.Context, account string,
 	r api.AccountRequest) (api.Account, error) {

@@ -27,11 +27,12 @@ type rebalanceLine struct {
 }
 
 func (p *Peer) openMover(context.Context) error {
-	p.mover = mover.New(mover.NewPeerEnv(mover.PeerOptions{
+	p.moverEnv = mover.NewPeerEnv(mover.PeerOptions{
 		Link: p, Consensus: p.consensus, Members: p.members, Policy: p.pinset.Policy,
 		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins, Maintainer: p.maintainer,
 		LostAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
-	}), p.logger)
+	})
+	p.mover = mover.New(p.moverEnv, p.logger)
 	p.Handle("POST "+rebalancePath, http.HandlerFunc(p.serveRebalance))
 	return nil
 }

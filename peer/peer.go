@@ -81,6 +81,7 @@ type Peer struct {
 	reads      *readback.Reads
 	pinset     *pins.Pinset
 	mover      *mover.Mover
+	moverEnv   *mover.PeerEnv
 	members    *members.Membership
 	lead       *lead.Selector
 	methods    clusterMethods

@@ -6,11 +6,13 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/restore"
 	"github.com/underlay/underlay/peer/shared/files"
@@ -40,6 +42,16 @@ func (p *Peer) HandOver(ctx context.Context, from string,
 		counts[r.Kind().Name] = n
 	}
 	return counts, nil
+}
+
+// AccountUsage returns the pins and bytes of the accounts, see [pins.Pinset.Usage].
+func (p *Peer) AccountUsage(ctx context.Context) (map[string]*api.AccountUsage, error) {
+	return p.pinset.Usage(ctx,
+		func(ctx context.Context, member peer.ID, cids []clusterapi.Cid) ([]uint64, error) {
+			ctx, stop := link.UntilSilent(ctx, member, p.members.Contacts.Alive)
+			defer stop()
+			return p.moverEnv.PinSizes(ctx, member, cids, false)
+		})
 }
 
 // fileTrees are the trees of `ipfs files`. Every storing member keeps them, although they have no

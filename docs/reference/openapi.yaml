@@ -1534,6 +1534,15 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
+  /access/usage:
+    get:
+      operationId: accountUsage
+      summary: Count the pins and bytes of all accounts. The peer reads all pins for that.
+      responses:
+        "200":
+          description: The accounts, the largest first.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/AccountUsage" } } }
   /access/tenants:
     get:
       operationId: tenants
@@ -2716,6 +2725,18 @@ components:
         max_pins: { type: integer }
         max_bytes: { type: integer }
         used: { $ref: "#/components/schemas/Usage" }
+    AccountUsage:
+      type: object
+      required: [id, name, pins, bytes, unmeasured, file_bytes]
+      additionalProperties: false
+      properties:
+        id: { type: string }
+        name: { type: string }
+        pins: { type: integer, description: "Includes the pins of pinning requests, names, objects and mirrors." }
+        bytes: { type: integer, description: The approximate size of one copy of the measured pins. }
+        unmeasured: { type: integer, description: The number of pins of unknown size. }
+        file_bytes: { type: integer, description: "The approximate size of the account's `ipfs files`." }
+        files_unmeasured: { type: boolean, description: The size of the files is unknown. }
     Given:
       type: object
       required: [from, to, moved]

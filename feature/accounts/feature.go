@@ -11,7 +11,7 @@ func Open(p *peer.Peer, o Options) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.S3.Sealer = p.Secrets()
+	o.S3.Sealer, o.ScanUsage = p.Secrets(), p.AccountUsage
 	g, err := New(registry, o)
 	if err != nil {
 		return nil, err

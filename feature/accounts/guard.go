@@ -13,6 +13,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/access"
@@ -30,7 +31,9 @@ type Options struct {
 	// ServesPages reports whether the gateway serves pages under a host, which then gets neither the
 	// console nor sessions. It may be nil.
 	ServesPages func(host string) bool
-	Logger      *slog.Logger
+	// ScanUsage counts the content of the accounts. Open sets it to peer.Peer.AccountUsage.
+	ScanUsage func(context.Context) (map[string]*api.AccountUsage, error)
+	Logger    *slog.Logger
 	// PasswordCost is the bcrypt cost of new passwords; 0: the safe default. Only tests set it.
 	PasswordCost int
 }
@@ -72,6 +75,7 @@ type Guard struct {
 	api       http.Handler
 
 	servesPages func(host string) bool // may be nil
+	scanUsage   func(context.Context) (map[string]*api.AccountUsage, error)
 
 	// handOver transfers all resources of one account to another, see peer.Peer.HandOver.
 	handOver func(ctx context.Context, from string, to authz.Owner) (map[string]int, error)
@@ -85,8 +89,8 @@ func New(registry *Registry, o Options) (*Guard, error) {
 	g := &Guard{
 		registry: registry, logger: o.Logger, s3: o.S3, servesPages: o.ServesPages,
 		passwords: newPasswords(cmp.Or(o.PasswordCost, passwordCost)),
-		attempts:  newAttemptLimiter(time.Now),
-		provider:  newProvider(o.OIDC), state: peerstate.OrReady(o.State),
+		attempts:  newAttemptLimiter(time.Now), scanUsage: o.ScanUsage,
+		provider: newProvider(o.OIDC), state: peerstate.OrReady(o.State),
 	}
 	g.registry.issuer.Store(&o.OIDC.Issuer)
 	g.Use(o.Settings)

@@ -16,6 +16,7 @@ const (
 	accountsRoute  = "/access/accounts"
 	directoryRoute = "/access/directory"
 	tenantsRoute   = "/access/tenants"
+	usageRoute     = "/access/usage"
 )
 
 // accountRoutes returns the routes of the area Accounts, which needs only the credentials API.
@@ -24,6 +25,7 @@ func accountRoutes() []route {
 	return []route{
 		{"GET", accountsRoot, page},
 		{"POST", accountsRoot, withForm(changeAccounts).orShow(page)},
+		{"GET", adminRoot + "/usage", withLeader(usagePage)},
 	}
 }
 
@@ -90,6 +92,15 @@ func showAccounts(c *call, done notice) error {
 		}
 	}
 	return c.show("accounts", "Accounts", d)
+}
+
+// usagePage shows the content of each account. It is a page of its own, because it reads all pins.
+func usagePage(c *call) error {
+	var all []api.AccountUsage
+	if err := c.callAPI(http.MethodGet, usageRoute, nil, &all); err != nil {
+		return err
+	}
+	return c.show("usage", "Usage", all)
 }
 
 // changeAccounts renames an account, hands its content over to another account, or switches the

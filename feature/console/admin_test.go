@@ -183,6 +183,8 @@ func TestAdminPages(t *testing.T) {
 			"used": {"pins": 4}}]`,
 		"GET /access/users": `[{"name": "bob", "scopes": ["pin", "add"],
 			"created": "2026-03-11T11:00:00Z", "expires": "2026-03-11T14:00:00Z"}]`,
+		"GET /access/usage": `[{"id": "user a", "name": "ada", "pins": 3, "bytes": 7, "unmeasured": 1,
+			"file_bytes": 2}, {"id": "bob", "name": "bob", "pins": 1, "unmeasured": 1}]`,
 		"GET /moves": `[{"id": "m", "state": "done", "warnings": ["another name"]}]`,
 	}})
 	f.audit = []api.AuditEntry{{At: noon().Add(-time.Hour), What: "first", Credential: "token 7"},
@@ -193,6 +195,7 @@ func TestAdminPages(t *testing.T) {
 		"/accounts": "ada ID: user ada. No user or token 4 of 10 pins",
 		"/audit":    "second ada , through peer1 1m ago first token 7 (cluster) 1h ago",
 		"/moves":    "Warning: another name",
+		"/usage":    "ada ID: user a 3 at least 7 B 1 2 B bob 1 unknown 1 0 B",
 	} {
 		w := get(c, "/ui/admin"+path)
 		if page := text(w.Body.String()); w.Code != http.StatusOK || !strings.Contains(page, want) {

@@ -24,6 +24,7 @@ func functions(a assets) template.FuncMap {
 		"plural":      plural,
 		"size":        human.Size,
 		"sizeOf":      sizeOf,
+		"atLeast":     human.SizeAtLeast,
 		"volunteer":   human.IsLoneVolunteer,
 		"furtherLoss": human.FurtherLoss,
 		"ago":         human.Ago,

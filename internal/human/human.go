@@ -22,6 +22,17 @@ func Size(bytes uint64) string {
 	return fmt.Sprintf("%.1f %ciB", value, "KMGTP"[unit])
 }
 
+// SizeAtLeast formats a sum of sizes. It is incomplete if some of the sizes are unknown.
+func SizeAtLeast(bytes uint64, incomplete bool) string {
+	switch {
+	case !incomplete:
+		return Size(bytes)
+	case bytes == 0:
+		return "unknown"
+	}
+	return "at least " + Size(bytes)
+}
+
 // Duration formats a duration in its largest unit.
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour

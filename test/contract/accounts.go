@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
@@ -218,9 +219,10 @@ func (t *fixture) expectAudited(what string, actor account, change func()) {
 	}
 }
 
-// checkHandOver: a resource moves to another account with all its rights and claims.
+// checkHandOver: a resource moves to another account with all its rights, claims and usage.
 func checkHandOver(t *fixture) {
 	given, own := t.create(t.ann, "given"), t.create(t.bob, "own")
+	t.expectStored("before the hand-over", 1, 1)
 	result, err := t.admin().Give(t.Context(), t.ann.name, t.bob.name)
 	t.must("hand over", err)
 	if result.Moved[t.Kind] == 0 {
@@ -228,6 +230,7 @@ func checkHandOver(t *fixture) {
 	}
 	t.expectOnly(t.ann, "after giving everything away")
 	t.expectOnly(t.bob, "after the hand-over", given, own)
+	t.expectStored("after the hand-over", 0, 2)
 	t.expectRetained(given, "after the hand-over")
 	if given.cid != "" {
 		if _, err := t.as(t.ann).Client.Allocation(t.Context(), given.cid); err == nil {
@@ -235,4 +238,29 @@ func checkHandOver(t *fixture) {
 		}
 	}
 	t.deleteAndVerify(t.bob, given)
+}
+
+// expectStored checks that the usage of the two accounts, which have no quota, has the bytes of so
+// many resources.
+func (t *fixture) expectStored(when string, ofAnn, ofBob uint64) {
+	t.Helper()
+	if t.NoContent {
+		ofAnn, ofBob = 0, 0
+	}
+	t.eventually(func() error {
+		all, err := t.admin().AccountUsage(t.Context())
+		if err != nil {
+			return err
+		}
+		for id, n := range map[string]uint64{t.ann.id: ofAnn, t.bob.id: ofBob} {
+			i := slices.IndexFunc(all, func(u api.AccountUsage) bool { return u.ID == id })
+			if i < 0 {
+				return fmt.Errorf("%s, the usage lacks the account %s", when, id)
+			}
+			if u := all[i]; (u.Bytes+u.FileBytes)/contentBytes != n || u.Unmeasured > 0 {
+				return fmt.Errorf("%s, the usage is %+v, want %d times %d bytes", when, u, n, contentBytes)
+			}
+		}
+		return nil
+	})
 }

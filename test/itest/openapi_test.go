@@ -288,6 +288,7 @@ func accessExamples(t *testing.T, c *Cluster) []example {
 			200},
 		{"changeUser", http.MethodPut, "/access/users/ann", password, 400},
 		{"accounts", http.MethodGet, "/access/accounts", "", 200},
+		{"accountUsage", http.MethodGet, "/access/usage", "", 200},
 		{"changeAccount", http.MethodPut, "/access/accounts/ann", `{"name": "anna", "max_pins": 9}`, 200},
 		{"give", http.MethodPost, "/access/accounts/anna/give", `{"to": "cluster"}`, 200},
 		{"give", http.MethodPost, "/access/accounts/anna/give", `{"to": "nobody"}`, 404},

@@ -174,7 +174,8 @@ func (u consoleUser) deletes() {
 	u.did("Deleted")
 	u.visitorsGet("/ipns/price-list-2", 404, "")
 	for page, want := range map[string]string{"account": "Anna", "admin/audit": "Anna",
-		"admin/accounts": "Ben", "sign-in": "Password", "nothing": "Not found"} {
+		"admin/accounts": "Ben", "admin/usage": "Ben", "sign-in": "Password",
+		"nothing": "Not found"} {
 		u.Goto(u.ui+page, wide, "light")
 		u.picture(filepath.Base(page), want)
 	}

@@ -4,25 +4,33 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/human"
 )
 
 func accountCommand(g *cli.Globals) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "account",
-		Short: "List and rename accounts, and transfer what they own",
+		Short: "List and rename accounts, and count or transfer what they own",
 		Long: "Pins, names, buckets, IPNS keys and files belong to accounts. Tokens, users and S3 keys " +
 			"act for them; \"underlay token create --for NAME\" makes one. Commands take the name or ID " +
 			"of an account.",
 	}, g.ReadCommand(&cobra.Command{
 		Use:   "ls",
-		Short: "List accounts with their credentials and usage",
-	}, listAccounts), g.WriteCommand(&cobra.Command{
+		Short: "List accounts with their credentials and quotas",
+	}, listAccounts), g.ReadCommand(&cobra.Command{
+		Use:   "usage",
+		Short: "Count the pins and bytes that each account stores",
+		Long: "Count the pins and bytes that each account stores, with or without a quota. The peer " +
+			"reads all pins for that. UNMEASURED is the number of pins of unknown size, and FILES the " +
+			"size of the account's \"ipfs files\".",
+	}, showUsage), g.WriteCommand(&cobra.Command{
 		Use:   "rename ACCOUNT NAME",
 		Short: "Rename an account; it keeps its ID, content and credentials",
 	}, renameAccount), g.WriteCommand(&cobra.Command{
@@ -50,6 +58,24 @@ func listAccounts(ctx context.Context, s *cli.Session, _ []string) error {
 		pins, size := quotaCells(a.Quota)
 		credentials := cmp.Or(strings.Join(a.Credentials, ", "), "none")
 		s.Row(a, a.ID, a.Name, a.ID, pins, size, credentials)
+	}
+	s.EndTable()
+	if s.HumanOutput() {
+		s.Note(`PINS and BYTES are the use of quotas; "underlay account usage" counts all content`)
+	}
+	return nil
+}
+
+func showUsage(ctx context.Context, s *cli.Session, _ []string) error {
+	all, err := s.API.AccountUsage(ctx)
+	if err != nil {
+		return err
+	}
+	s.BeginTable("NAME", "ID", "PINS", "UNMEASURED", "BYTES", "FILES")
+	for _, a := range all {
+		s.Row(a, a.ID, a.Name, a.ID, strconv.FormatUint(a.Pins, 10),
+			strconv.FormatUint(a.Unmeasured, 10), human.SizeAtLeast(a.Bytes, a.Unmeasured > 0),
+			human.SizeAtLeast(a.FileBytes, a.FilesUnmeasured))
 	}
 	return nil
 }
