@@ -73,9 +73,10 @@ type appliedState interface {
 	Sums(prefix string) (map[string]space.Sum, error)
 	WatchValues(prefix string) *pinset.Watch
 	HasRequestIndex(context.Context) (bool, error)
-	Requests(ctx context.Context, g pinset.RequestGroup, from, to string,
+	HasMetadataIndex(context.Context) (bool, error)
+	Requests(ctx context.Context, groups []pinset.RequestGroup, from, to string,
 		limit int) ([]pinset.Value, error)
-	CountRequests(ctx context.Context, g pinset.RequestGroup, from, to string) (int, error)
+	CountRequests(ctx context.Context, groups []pinset.RequestGroup, from, to string) (int, error)
 	HasEventsSince(pinset.Position) bool
 	RecentEvents(limit int) []pinset.Event
 	Events(ctx context.Context, after pinset.Position, limit int) ([]pinset.Event, error)

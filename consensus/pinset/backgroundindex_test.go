@@ -62,9 +62,14 @@ func TestTenantReadsOnlyItsPins(t *testing.T) {
 
 // requestOp stores a request for the CID with the number n.
 func requestOp(time string, n int) Op {
+	return requestOpWith(time, n, fmt.Sprintf(`{"meta":{"app":"a","n":"%d"},"account":"user a"}`, n))
+}
+
+// requestOpWith is like requestOp, with the given JSON part.
+func requestOpWith(time string, n int, rest string) Op {
 	data := append([]byte{RequestVersion}, make([]byte, 8)...)
 	data = appendBytes(appendBytes(data, pintest.Cid(n).Bytes()), []byte("name"))
-	return SetValueOp(RequestKeys+time, append(data, `{"account":"user a"}`...))
+	return SetValueOp(RequestKeys+time, append(data, rest...))
 }
 
 // requestOps stores the requests with the numbers from <= n < to.
@@ -85,9 +90,15 @@ func backgroundKeys(t *testing.T, m *Machine) map[string]string {
 	return keys
 }
 
-// An earlier release maintains neither the indexes nor their mark. The next start builds them
-// again, while entries are applied, and lists are right meanwhile.
+// An earlier release maintains neither the newer indexes nor their marks. The next start builds
+// them again, while entries are applied, and lists are right meanwhile.
 func TestBackgroundIndexesAfterRollback(t *testing.T) {
+	t.Run("all", func(t *testing.T) { testRollback(t, keyBuilt) })
+	t.Run("metadata", func(t *testing.T) { testRollback(t, keyMetadataBuilt) })
+}
+
+// testRollback imitates a release that does not know the background keys from firstUnknown on.
+func testRollback(t *testing.T, firstUnknown string) {
 	const n = 3 * stepWrites
 	dir, steady := t.TempDir(), testMachine(t, t.TempDir())
 	m := testMachine(t, dir)
@@ -98,8 +109,9 @@ func TestBackgroundIndexesAfterRollback(t *testing.T) {
 	apply(slices.Concat(claimOps("user a", 0, n), requestOps(0, n))...)
 	stale := backgroundKeys(t, m)
 	apply(slices.Concat(claimOps("user a", n, n+2), requestOps(n, n+2))...)
-	apply(UnpinOp(pintest.Cid(0)))
-	err := m.db.DeleteRange([]byte(keyBuilt), []byte(endOfBackground), pebble.NoSync)
+	apply(UnpinOp(pintest.Cid(0)), DelValueOp(fmt.Sprintf("%s%016x", RequestKeys, 0)))
+	maps.DeleteFunc(stale, func(key, _ string) bool { return key < firstUnknown })
+	err := m.db.DeleteRange([]byte(firstUnknown), []byte(endOfBackground), pebble.NoSync)
 	for key, value := range stale {
 		err = errors.Join(err, m.db.Set([]byte(key), []byte(value), pebble.NoSync))
 	}
@@ -118,8 +130,10 @@ func TestBackgroundIndexesAfterRollback(t *testing.T) {
 	}
 	testkit.Must(t, m.Close())
 	m = testMachine(t, dir)
-	if complete, err := m.HasRequestIndex(t.Context()); !complete || err != nil {
-		t.Errorf("a clean restart builds the indexes again: %v", err)
+	for _, b := range m.builds {
+		if complete, err := m.hasIndex(t.Context(), b.markKey); !complete || err != nil {
+			t.Errorf("a clean restart builds the indexes of %q again: %v", b.markKey, err)
+		}
 	}
 }
 
@@ -127,7 +141,7 @@ func TestBackgroundIndexesAfterRollback(t *testing.T) {
 func TestUnfinishedIndexIsUnused(t *testing.T) {
 	m := testMachine(t, t.TempDir())
 	applyNext(t, m, claimOps("user a", 0, 3)...)
-	testkit.Must(t, m.discardBackground(m.Applied()))
+	testkit.Must(t, m.discardIndexes(m.builds[0], m.Applied()))
 	applyNext(t, m, claimOps("user a", 3, 4)...)
 	complete, err := m.HasRequestIndex(t.Context())
 	found := len(pages(t, tenantView(m, "user a", new(0)), Query{}))
@@ -158,8 +172,9 @@ func TestCountRequests(t *testing.T) {
 		keys = append(keys, ops[len(ops)-1].Value.Key)
 	}
 	applyNext(t, m, ops...)
-	group := RequestsOf("user a").Unfinished()
-	for range 200 {
+	half, item := RequestsOf("user a").Unfinished(), AllRequests.WithMetadata("app", "a")
+	for i := range 300 {
+		group := [][]RequestGroup{{half}, {item}, {half, item}}[i%3]
 		from, to := keys[random.IntN(len(keys))], keys[random.IntN(len(keys))]
 		want, err1 := m.ValuesBetween(t.Context(), from, to, len(keys))
 		listed, err2 := m.Requests(t.Context(), group, from, to, len(keys))

@@ -35,7 +35,8 @@ func verify(ctx context.Context, t testing.TB, m *Machine) {
 	for it.First(); it.Valid(); it.Next() {
 		switch it.Key()[0] {
 		case keyName, keyMetadata, keyExpiry, keyDate, keyClaim:
-			if key := string(it.Key()); key < prefixSums || key >= prefixOwners {
+			if key := string(it.Key()); key < prefixSums ||
+				key >= prefixOwners && (key < keyMetadataBuilt || key >= endOfBackground) {
 				got[key] = true
 			}
 		case keyPin:

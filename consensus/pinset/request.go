@@ -1,6 +1,7 @@
 package pinset
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ func SplitRequest(data []byte) (r StoredRequest, err error) {
 	return r, nil
 }
 
-// RequestGroup names a set of requests in the request index.
+// RequestGroup names a set of requests in the request index or the metadata index.
 type RequestGroup string
 
 // These groups have no requests of their own: read their halves Finished and Unfinished.
@@ -84,31 +85,41 @@ func RequestsNamed(name string) RequestGroup { return namedRequests + RequestGro
 
 const namedRequests = "n"
 
-func (g RequestGroup) isCounted() bool { return !strings.HasPrefix(string(g), namedRequests) }
+func (g RequestGroup) isCounted() bool {
+	return !strings.HasPrefix(string(g), namedRequests) && !g.isByMetadata()
+}
 
 // HasRequestIndex reports whether the request index is complete. If it is not, the results of
 // Requests and CountRequests are incomplete. All three calls should share a read snapshot.
-func (s *Store) HasRequestIndex(ctx context.Context) (complete bool, err error) {
+func (s *Store) HasRequestIndex(ctx context.Context) (bool, error) {
+	return s.hasIndex(ctx, keyBuilt)
+}
+
+// HasMetadataIndex is like HasRequestIndex, for the groups of [RequestGroup.WithMetadata].
+func (s *Store) HasMetadataIndex(ctx context.Context) (bool, error) {
+	return s.hasIndex(ctx, keyMetadataBuilt)
+}
+
+func (s *Store) hasIndex(ctx context.Context, markKey string) (complete bool, err error) {
 	err = s.withIterator(ctx, func(it *pebble.Iterator) (err error) {
-		complete, err = isBuilt(it)
+		complete, err = isBuilt(it, markKey)
 		return err
 	})
 	return complete, err
 }
 
-// Requests returns the first limit records of a group with from <= key < to, ordered by key. Both
-// keys must begin with RequestKeys.
-func (s *Store) Requests(ctx context.Context, g RequestGroup, from, to string,
+// Requests returns the first limit records with from <= key < to that are in all groups, ordered by
+// key. There must be a group, limit must be positive, and both keys must begin with RequestKeys.
+func (s *Store) Requests(ctx context.Context, groups []RequestGroup, from, to string,
 	limit int) (found []Value, err error) {
 	first, end := requestTimes(from, to)
-	prefix := len(g.memberKey(""))
 	err = s.withIterator(ctx, func(it *pebble.Iterator) error {
 		var keys []string
-		it.SetBounds(g.memberKey(first), g.memberKey(end))
-		for it.First(); it.Valid() && len(keys) < limit; it.Next() {
-			keys = append(keys, RequestKeys+string(it.Key()[prefix:]))
-		}
-		if err := errors.Join(it.Error(), s.interrupted(ctx)); err != nil {
+		err := s.intersect(ctx, it, groups, first, end, func(time []byte) bool {
+			keys = append(keys, RequestKeys+string(time))
+			return len(keys) < limit
+		})
+		if err != nil {
 			return err
 		}
 		it.SetBounds(valueKey(from), valueKey(max(from, to)))
@@ -124,6 +135,45 @@ func (s *Store) Requests(ctx context.Context, g RequestGroup, from, to string,
 	return found, err
 }
 
+// intersect calls yield with each TIME in all groups with first <= TIME < end, until yield returns
+// false. The groups take turns to seek the latest candidate, so the smallest group bounds the cost.
+func (s *Store) intersect(ctx context.Context, it *pebble.Iterator, groups []RequestGroup,
+	first, end string, yield func(time []byte) bool) (err error) {
+	ranges, prefixes := make([]keyRange, len(groups)), make([][]byte, len(groups))
+	for i, g := range groups {
+		members, cloneErr := it.Clone(pebble.CloneOptions{
+			IterOptions: between(g.memberKey(first), g.memberKey(end))})
+		if cloneErr != nil {
+			return cloneErr
+		}
+		defer func() { err = errors.Join(err, members.Close()) }()
+		prefixes[i] = g.memberKey("")
+		ranges[i] = keyRange{Iterator: members, prefix: len(prefixes[i])}
+	}
+	var key []byte
+	candidate, agreeing := []byte(first), 0
+	for i := 0; ; i = (i + 1) % len(ranges) {
+		if err := s.interrupted(ctx); err != nil {
+			return err
+		}
+		key = append(append(key[:0], prefixes[i]...), candidate...)
+		if !ranges[i].SeekGE(key) {
+			return ranges[i].Error()
+		}
+		if time := ranges[i].key(); !bytes.Equal(time, candidate) {
+			candidate, agreeing = append(candidate[:0], time...), 0
+		}
+		agreeing++
+		if agreeing < len(ranges) {
+			continue
+		}
+		if !yield(candidate) {
+			return nil
+		}
+		candidate, agreeing = append(candidate, 0), 0 // the smallest text after this TIME
+	}
+}
+
 // seekValue reads a value that an index refers to.
 func seekValue(it *pebble.Iterator, key string) (Value, error) {
 	if it.SeekGE(valueKey(key)) && string(it.Key()[1:]) == key {
@@ -135,12 +185,20 @@ func seekValue(it *pebble.Iterator, key string) (Value, error) {
 	return Value{}, fmt.Errorf("%w: the index has a missing value, %s", ErrCorrupt, key)
 }
 
-// CountRequests returns the number of records that Requests would return without a limit. It reads
-// a bounded number of counts, and the index keys of about a second at each end of the range.
-func (s *Store) CountRequests(ctx context.Context, g RequestGroup,
+// CountRequests returns the number of records that Requests would return without a limit. For a
+// single group with counts, it reads a bounded number of counts, and the index keys of about a
+// second at each end of the range. Otherwise it reads the index keys of all matches.
+func (s *Store) CountRequests(ctx context.Context, groups []RequestGroup,
 	from, to string) (n int, err error) {
 	first, end := requestTimes(from, to)
 	err = s.withIterator(ctx, func(it *pebble.Iterator) error {
+		g := groups[0]
+		if len(groups) > 1 || !g.isCounted() {
+			return s.intersect(ctx, it, groups, first, end, func([]byte) bool {
+				n++
+				return true
+			})
+		}
 		skipped, err := g.countBelow(it, first)
 		if err != nil {
 			return err

@@ -34,6 +34,9 @@ const (
 func groupsKey(time string) []byte { return []byte(prefixRequests + "g" + time) }
 
 func (g RequestGroup) memberKey(time string) []byte {
+	if g.isByMetadata() {
+		return []byte(string(g) + time)
+	}
 	return append(appendTerm([]byte(prefixRequests+"m"), string(g)), time...)
 }
 

@@ -167,7 +167,7 @@ func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 func (c *cursor) openRanges(bounds *pebble.IterOptions) error {
 	var prefix []byte
 	if c.view != nil && c.view.fitsOwnerIndex() {
-		complete, err := isBuilt(c.pins)
+		complete, err := isBuilt(c.pins, keyBuilt)
 		if err != nil {
 			return err
 		}

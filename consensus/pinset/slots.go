@@ -158,7 +158,12 @@ func (a *batchApplier) writeIndexes(s *slot) error {
 	if s.pin != nil {
 		a.totalsDelta.add(*s.pin, 1)
 	}
-	added, removed := difference(s.index, old)
+	return a.replaceKeys(old, s.index)
+}
+
+// replaceKeys replaces the index keys of a record. Both lists are sorted.
+func (a *batchApplier) replaceKeys(before, after [][]byte) error {
+	added, removed := difference(after, before)
 	for _, k := range added {
 		if err := a.batch.Set(k, nil, nil); err != nil {
 			return err

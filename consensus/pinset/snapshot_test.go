@@ -81,8 +81,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	for old.First(); old.Valid(); old.Next() {
 		n++
 	}
-	if err := old.Close(); err != nil || n != 4*51+8 {
-		t.Errorf("the running read saw %d keys, want %d (%v)", n, 4*51+8, err)
+	if err := old.Close(); err != nil || n != 4*51+9 {
+		t.Errorf("the running read saw %d keys, want %d (%v)", n, 4*51+9, err)
 	}
 	want := dump(t, source.Store)
 	if !maps.Equal(dump(t, m.Store), want) || m.Applied() != 1000 {

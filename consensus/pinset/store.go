@@ -66,9 +66,9 @@ type Store struct {
 
 	// indexMu is held by the writers of the background indexes: a commit, or a step of their build.
 	indexMu sync.Mutex
-	// These spare a commit two reads. indexMu guards them.
-	unbuilt         []byte // buildMark.next, as stored
-	indexedRequests bool   // if false, the request index is empty
+	// indexMu guards the progress of the builds, and indexedRequests.
+	builds          []*indexBuild
+	indexedRequests bool // if false, the request index is empty; spares a commit a read
 
 	builders sync.WaitGroup // the goroutines that build the background indexes
 	logger   *slog.Logger
@@ -117,7 +117,7 @@ func openStore(o Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), lock.Close())
 	}
 	s := &Store{fs: database.Observe(o.FS, o.Volume), dir: o.Dir, opened: opened, db: db, lock: lock,
-		volume: o.Volume, closing: make(chan struct{}), logger: o.Logger}
+		volume: o.Volume, closing: make(chan struct{}), logger: o.Logger, builds: newIndexBuilds()}
 	if err := s.checkVersion(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}

@@ -25,7 +25,8 @@ func (r *rig) fillFor(account string, from, to int,
 	state clusterapi.TrackerStatus) (all []request) {
 	r.t.Helper()
 	for n := from; n < to; n++ {
-		pin := Pin{Cid: pintest.Cid(n), Name: fmt.Sprint("request ", n)}
+		pin := Pin{Cid: pintest.Cid(n), Name: fmt.Sprint("request ", n),
+			Meta: map[string]string{"app": "a", "n": fmt.Sprint(n), "odd": fmt.Sprint(n%2 == 1)}}
 		all = append(all, request{newRequestID(at(1_800_000_000, int64(n*n)*1000)), account, pin})
 		r.cluster.becomes(pin.Cid, pinstatus.Holder{Status: state})
 	}
@@ -63,7 +64,9 @@ func TestCostOfAPage(t *testing.T) {
 		who    authz.Owner
 		params string
 	}{{tenant, ""}, {tenant, "status=failed"}, {tenant, before}, {tenant, "name=request 7"},
-		{authz.Owner{}, every}, {authz.Owner{}, "name=request 7"}}
+		{authz.Owner{}, every}, {authz.Owner{}, "name=request 7"},
+		{tenant, `meta={"n":"7"}`}, {authz.Owner{}, `meta={"app":"a","n":"7"}`},
+		{tenant, `meta={"app":"a"}&status=failed`}, {tenant, `meta={"app":"a"}&name=request 7`}}
 	var small []float64
 	for _, size := range [][2]int{{0, 100}, {100, 1000}} {
 		r.fillFor(tenant.Name, size[0], size[1], clusterapi.TrackerStatusPinned)
@@ -103,6 +106,21 @@ func TestCostOfSettling(t *testing.T) {
 type unbuiltIndex struct{ requestIndex }
 
 func (unbuiltIndex) HasRequestIndex(context.Context) (bool, error) { return false, nil }
+
+// unbuiltMetadata is the index of a peer that still builds the metadata index. It must not be read.
+type unbuiltMetadata struct{ requestIndex }
+
+func (unbuiltMetadata) HasRequestIndex(context.Context) (bool, error)  { return true, nil }
+func (unbuiltMetadata) HasMetadataIndex(context.Context) (bool, error) { return false, nil }
+
+func TestSearchWithoutMetadataIndex(t *testing.T) {
+	r := newRig(t)
+	r.fillFor("", 0, 4, clusterapi.TrackerStatusPinned)
+	r.index = unbuiltMetadata{}
+	if found := r.listAs(authz.Owner{}, `meta={"odd":"true"}`); found.Count != 2 {
+		t.Errorf("found %d requests, want 2", found.Count)
+	}
+}
 
 // Lists from the index equal those from all records, whatever has happened to the requests.
 func TestIndexAgreesWithRecords(t *testing.T) {
@@ -144,7 +162,10 @@ func (r *rig) compareLists(from request) {
 		{Name: "user b", Confined: true}} {
 		for _, params := range []string{"", every, "status=failed", "status=pinning,pinned&limit=3",
 			"before=" + created, every + "after=" + created, "name=" + from.pin.Name,
-			"name=1&match=partial&status=pinned"} {
+			"name=1&match=partial&status=pinned", `meta={"odd":"true"}&limit=3`,
+			`meta={"app":"a","odd":"false"}&status=pinned`, `meta={"app":"a"}&status=failed,pinning`,
+			`meta={"app":"a"}&before=` + created, `meta={"app":"a"}&name=` + from.pin.Name,
+			`meta={"odd":"true"}&name=1&match=partial`} {
 			got := r.listAs(who, params)
 			r.index = unbuiltIndex{}
 			want := r.listAs(who, params)

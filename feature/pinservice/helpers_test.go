@@ -42,13 +42,18 @@ type rig struct {
 func newRig(t testing.TB) *rig {
 	t.Helper()
 	h, c := lone.OpenHost(t, t.TempDir())
+	return newRigOn(t, h.ID(), c)
+}
+
+func newRigOn(t testing.TB, id peer.ID, c *consensus.Consensus) *rig {
+	t.Helper()
 	select {
 	case <-c.Ready(t.Context()):
 	case <-time.After(timeout):
 		t.Fatal("the peer never got ready")
 	}
 	cluster := &fakeCluster{pins: c.Local(), states: make(map[clusterapi.Cid]pinstatus.Holder),
-		id: h.ID()}
+		id: id}
 	s := newService(c, cluster, cluster, Options{Logger: slog.New(slog.DiscardHandler),
 		Owner: func(id string) authz.Owner { return authz.Owner{Name: id} }})
 	return &rig{Service: s, Consensus: c, t: t, cluster: cluster, handler: s.Handler()}
