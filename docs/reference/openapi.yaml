@@ -45,9 +45,12 @@ paths:
       operationId: status
       summary: >-
         List the status of pins on every peer, ordered by CID, or by the selected name or metadata.
-      description: IPFS Cluster's parameters `filter`, `cids` and `local` work too.
+      description: >-
+        IPFS Cluster's parameters `filter`, `cids` and `local` work too. The last two refuse a
+        selection by name or metadata, and pages.
       parameters:
         - { name: all-peers, in: query, description: "With `filter`, also include the peers that do not match.", schema: { type: boolean } }
+        - $ref: "#/components/parameters/PinName"
         - $ref: "#/components/parameters/NamePrefix"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/After"
@@ -85,6 +88,7 @@ paths:
       summary: List pins with their options and holders.
       description: IPFS Cluster's parameter `filter` works too.
       parameters:
+        - $ref: "#/components/parameters/PinName"
         - $ref: "#/components/parameters/NamePrefix"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/After"
@@ -1670,6 +1674,11 @@ components:
       in: query
       description: Restore only the pin of this CID.
       schema: { type: string }
+    PinName:
+      name: name
+      in: query
+      description: The whole name.
+      schema: { type: string, minLength: 1 }
     NamePrefix:
       name: name-prefix
       in: query

@@ -33,8 +33,8 @@ func (g *Guard) routes() []access.Route {
 	routes = append(routes, []access.Route{
 		{Pattern: "GET /access/self", Row: own, Handle: ok(g.self)},
 		{Pattern: "POST /token", Row: own, Handle: ok(g.issue)},
-		{Pattern: "GET /access/directory", Row: names, Handle: ok(g.directory)},
-		{Pattern: "GET /access/accounts", Handle: ok(g.accounts)},
+		{Pattern: "GET /access/directory", Row: names, Handle: fault.List(ok(g.directory))},
+		{Pattern: "GET /access/accounts", Handle: fault.List(ok(g.accounts))},
 		{Pattern: "PUT /access/accounts/{id}", Handle: ok(withBody(g.changeAccount))},
 		{Pattern: "POST /access/accounts/{id}/give", Handle: ok(withBody(g.give))},
 		{Pattern: "GET /access/usage", Handle: ok(g.usage)},
@@ -56,7 +56,7 @@ type collection struct {
 
 func (coll collection) routesAt(path string) []access.Route {
 	return []access.Route{
-		{Pattern: "GET " + path, Handle: fault.JSON(http.StatusOK, coll.list)},
+		{Pattern: "GET " + path, Handle: fault.List(fault.JSON(http.StatusOK, coll.list))},
 		{Pattern: "POST " + path, Handle: fault.JSON(http.StatusCreated, coll.create)},
 		{Pattern: "GET " + path + "/{id}", Handle: fault.JSON(http.StatusOK, coll.get)},
 		{Pattern: "PUT " + path + "/{id}", Handle: fault.JSON(http.StatusOK, withBody(coll.change))},

@@ -94,7 +94,7 @@ func (s *snapshot) gatewayKeysWhere(valid bool) []gatewayKey {
 func (g *Guard) gatewayKeyRoutes() []access.Route {
 	const path = "/access/gatewaykeys"
 	return []access.Route{
-		{Pattern: "GET " + path, Handle: fault.JSON(http.StatusOK, g.listGatewayKeys)},
+		{Pattern: "GET " + path, Handle: fault.List(fault.JSON(http.StatusOK, g.listGatewayKeys))},
 		{Pattern: "POST " + path, Handle: fault.JSON(http.StatusCreated, withBody(g.makeGatewayKey))},
 		{Pattern: "DELETE " + path + "/{name}",
 			Handle: fault.JSON(http.StatusNoContent, g.revokeGatewayKey)},

@@ -27,14 +27,16 @@ func (b *Backups) routes() []access.Route {
 	start := stop
 	start.Does = access.CallsHosts + ", reads and writes files of its machine"
 	return []access.Route{
-		{Pattern: "GET /backups", Row: read, Handle: rest.Returns(b.serveStatus)},
-		{Pattern: "POST /backups/snapshots", Row: list, Handle: rest.Returns(b.serveSnapshots)},
+		{Pattern: "GET /backups", Row: read, Handle: fault.List(rest.Returns(b.serveStatus))},
+		{Pattern: "POST /backups/snapshots", Row: list,
+			Handle: fault.List(rest.Returns(b.serveSnapshots))},
 		{Pattern: "POST /backups/jobs", Row: start, Handle: b.serveJob},
 		{Pattern: "POST /backups/missing", Row: start, Handle: b.serveMissing},
 		{Pattern: "DELETE /backups/jobs", Row: stop, Handle: rest.NoContent(b.serveStop)},
 		{Pattern: "POST /backups/stop", Row: stop, Handle: rest.NoContent(b.serveStop)},
 		{Pattern: "POST /backups/take-over", Row: stop, Handle: rest.NoContent(b.serveTakeOver)},
-		{Pattern: "GET /backups/problems", Row: read, Handle: b.serveProblems, Forwarded: true},
+		{Pattern: "GET /backups/problems", Row: read,
+			Handle: fault.List(b.serveProblems), Forwarded: true},
 	}
 }
 

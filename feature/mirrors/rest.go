@@ -18,7 +18,7 @@ func (m *Mirrors) routes() []access.Route {
 	change := remove
 	change.Does = access.CallsHosts
 	return []access.Route{
-		{Pattern: "GET /mirrors", Row: read, Handle: rest.Returns(m.serveList)},
+		{Pattern: "GET /mirrors", Row: read, Handle: fault.List(rest.Returns(m.serveList))},
 		{Pattern: "POST /mirrors", Row: change, Handle: rest.Returns(m.serveChange)},
 		{Pattern: "GET /mirrors/{name}", Row: read, Handle: rest.Returns(m.serveGet)},
 		{Pattern: "POST /mirrors/{name}", Row: change, Handle: rest.Returns(m.serveChange)},

@@ -17,11 +17,12 @@ func (m *Moves) routes() []access.Route {
 	start := manage
 	start.Does = access.CallsHosts + ", reads and writes files of its machine"
 	return []access.Route{
-		{Pattern: "GET /moves", Row: read, Handle: rest.Returns(m.serveList)},
+		{Pattern: "GET /moves", Row: read, Handle: fault.List(rest.Returns(m.serveList))},
 		{Pattern: "POST /moves", Row: start, Handle: rest.Returns(m.serveStart)},
 		{Pattern: "GET /moves/{id}", Row: read, Handle: rest.Returns(m.serveStatus)},
 		{Pattern: "DELETE /moves/{id}", Row: manage, Handle: rest.Returns(m.serveStop)},
-		{Pattern: "GET /moves/{id}/problems", Row: read, Handle: m.serveProblems, Forwarded: true},
+		{Pattern: "GET /moves/{id}/problems", Row: read,
+			Handle: fault.List(m.serveProblems), Forwarded: true},
 	}
 }
 

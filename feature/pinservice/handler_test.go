@@ -126,6 +126,8 @@ func TestFailures(t *testing.T) {
 		"DELETE /pins":           {405, "METHOD_NOT_ALLOWED", "GET, POST"},
 		"PATCH /pins/" + absent:  {405, "METHOD_NOT_ALLOWED", "GET, POST, DELETE"},
 		"GET /pins?limit=x":      {400, "BAD_REQUEST", ""},
+		"GET /pins?since=1":      {400, "BAD_REQUEST", ""},
+		"GET /pins?meta-a=b":     {400, "BAD_REQUEST", ""},
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		a := r.ask(method, path, "")

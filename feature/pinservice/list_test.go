@@ -78,6 +78,21 @@ func TestPaging(t *testing.T) {
 	}
 }
 
+// Helia asks for the requests after the last one that it has seen, in milliseconds, until it gets
+// none.
+func TestAfterInMilliseconds(t *testing.T) {
+	r := newRig(t)
+	r.fill(at(5, 1_000), at(5, 999_000), at(5, 1_000_000), at(5, 1_001_000))
+	for seconds, want := range map[string]int{
+		"05.000Z": 2, "05.001Z": 0, "05,000Z": 2, "05.000-00:00": 2, "04.999Z": 4,
+		"05Z": 4, "05.00Z": 4, "05.0000Z": 4, "05.001000Z": 1,
+	} {
+		if got := r.list("after=1970-01-01T00:00:" + seconds); got.Count != want {
+			t.Errorf("after %s: %d requests, want %d", seconds, got.Count, want)
+		}
+	}
+}
+
 // Requests must match all filters. The count is that of all pages.
 func TestFilters(t *testing.T) {
 	r := newRig(t)
@@ -103,9 +118,11 @@ func TestFilters(t *testing.T) {
 			"name=file&match=partial&status=queued": 1,
 			`meta={"odd":"true"}`:                   6, `meta={"odd":"true","n":"3"}`: 1,
 			`meta={"odd":"true"}&status=pinned`: 4, `meta={"none":""}`: 0,
-			"meta={}":                      12,
-			"cid=" + cidOf(t, 1).String():  1,
-			"cid=" + cidOf(t, 99).String(): 0,
+			"meta[odd]=true": 6, "meta[odd]=true&meta[n]=3": 1, "meta[odd]=": 0,
+			`meta={"odd":"true"}&meta[n]=2`: 0,
+			"meta={}":                       12,
+			"cid=" + cidOf(t, 1).String():   1,
+			"cid=" + cidOf(t, 99).String():  0,
 			"cid=" + cidOf(t, 1).String() + "," + cidOf(t, 4).String():                    2,
 			"cid=" + cidOf(t, 1).String() + "," + cidOf(t, 4).String() + "&status=pinned": 1,
 			every + "after=" + second.Created:                                             10,

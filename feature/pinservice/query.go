@@ -26,11 +26,13 @@ const (
 	defaultLimit = 10
 )
 
-// parameters lists the parameters of GET /pins.
-func parameters() []string {
-	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta",
-		"all-owners"}
+// filters lists the parameters of GET /pins.
+func filters() []string {
+	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta", "meta[KEY]"}
 }
+
+// parameters lists the parameters whose misspellings are refused.
+func parameters() []string { return append(filters(), "all-owners") }
 
 // query selects the requests that meet all its conditions.
 type query struct {
@@ -66,7 +68,7 @@ func parseQuery(q url.Values) (query, error) {
 
 // listParam returns the values of a parameter, which are separated by commas or repeated.
 func listParam(q url.Values, name string) []string {
-	if q.Get(name) == "" {
+	if strings.Join(q[name], "") == "" {
 		return nil
 	}
 	return strings.Split(strings.Join(q[name], ","), ",")
@@ -115,13 +117,29 @@ func (pq *query) parseName(q url.Values) error {
 	return nil
 }
 
+// parseMeta reads the specification's JSON object, and the JavaScript client's meta[KEY]=VALUE.
 func (pq *query) parseMeta(q url.Values) error {
-	s := q.Get("meta")
-	if s == "" {
-		return nil
+	if s := q.Get("meta"); s != "" {
+		if err := json.Unmarshal([]byte(s), &pq.meta); err != nil || pq.meta == nil {
+			return badField("meta", "%q is not a JSON object with strings", s)
+		}
 	}
-	if err := json.Unmarshal([]byte(s), &pq.meta); err != nil || pq.meta == nil {
-		return badField("meta", "%q is not a JSON object with strings", s)
+	for name := range q {
+		key, isItem := strings.CutPrefix(name, "meta[")
+		if !isItem {
+			continue
+		}
+		key = strings.TrimSuffix(key, "]")
+		if value, given := pq.meta[key]; given && value != q.Get(name) {
+			return badField("meta", "the key %.40q has two values; give only one", key)
+		}
+		if pq.meta == nil {
+			pq.meta = make(map[string]string)
+		}
+		pq.meta[key] = q.Get(name)
+	}
+	if len(pq.meta) > maxMeta {
+		return badField("meta", "%d items, at most %d", len(pq.meta), maxMeta)
 	}
 	for k, v := range pq.meta {
 		pair, err := encodeJSON(map[string]string{k: v})
@@ -155,7 +173,18 @@ func (pq *query) parseTimes(q url.Values) error {
 		}
 		*to = t
 	}
+	// A JavaScript client truncates the time of a request that it has seen, and must not get that
+	// request again.
+	if countDecimals(q.Get("after")) == 3 {
+		pq.after = pq.after.Add(time.Millisecond - time.Nanosecond)
+	}
 	return nil
+}
+
+// countDecimals returns the number of digits in the fraction of a time's seconds.
+func countDecimals(text string) int {
+	_, rest, _ := strings.Cut(strings.ReplaceAll(text, ",", "."), ".")
+	return len(rest) - len(strings.TrimLeft(rest, "0123456789"))
 }
 
 func (pq *query) parseLimit(q url.Values) error {

@@ -101,6 +101,7 @@ func TestBadQueries(t *testing.T) {
 		"limit=ten": "limit", "limit=1.5": "limit", "meta=a": "meta", "meta=[]": "meta",
 		`meta={"a":1}`:  "meta",
 		`meta={"a":{}}`: "meta", "meta=null": "meta",
+		`meta={"a":"b"}&meta[a]=c`: "meta", "cid=&cid=" + c: "cid",
 	} {
 		if q, err := parseQuery(mustValues(t, query)); err == nil ||
 			!strings.HasPrefix(err.Error(), field+": ") {

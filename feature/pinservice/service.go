@@ -82,7 +82,8 @@ func (s *Service) routes() []access.Route {
 	write := access.Row{Needs: access.Pin, On: "pins", Does: access.QueriesNetwork, Audited: true,
 		Frequent: true}
 	return []access.Route{
-		{Pattern: "GET /psa/pins", Row: read, Handle: fault.JSON(http.StatusOK, s.getPins)},
+		{Pattern: "GET /psa/pins", Row: read,
+			Handle: fault.List(fault.JSON(http.StatusOK, s.getPins), filters()...)},
 		{Pattern: "POST /psa/pins", Row: write, Handle: fault.JSON(http.StatusAccepted, s.postPin)},
 		{Pattern: "GET /psa/pins/{id}", Row: read, Handle: fault.JSON(http.StatusOK, s.getPin)},
 		{Pattern: "POST /psa/pins/{id}", Row: write, Handle: s.onChange(s.postReplacement)},

@@ -24,7 +24,7 @@ func (s *Service) routes() []access.Route {
 	change := access.Row{Needs: access.Add | access.Pin, On: "one's own buckets", Audited: true}
 	give := access.Row{Needs: access.Admin, On: "buckets", Audited: true}
 	return []access.Route{
-		{Pattern: "GET /buckets", Row: read, Handle: rest.Returns(s.listBuckets)},
+		{Pattern: "GET /buckets", Row: read, Handle: fault.List(rest.Returns(s.listBuckets))},
 		{Pattern: "GET /buckets/{name}", Row: read, Handle: rest.WithParam(s.bucketParam, countBucket)},
 		{Pattern: "POST /buckets/{name}/snapshot", Row: write,
 			Handle: rest.WithParam(s.bucketParam, snapshotBucket)},

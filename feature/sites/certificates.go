@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
 )
 
@@ -36,7 +37,7 @@ func (s *Sites) certificateRoutes() []access.Route {
 	list := access.Row{Needs: access.Admin, On: "certificates", Shared: true}
 	renew := access.Row{Needs: access.Admin, On: "certificates", Shared: true, Audited: true}
 	return []access.Route{
-		{Pattern: "GET /certificates", Row: list, Handle: rest.Returns(s.serveCertificates)},
+		{Pattern: "GET /certificates", Row: list, Handle: fault.List(rest.Returns(s.serveCertificates))},
 		{Pattern: "POST /certificates/{host}/renew", Row: renew, Handle: rest.Returns(s.serveRenew)},
 	}
 }

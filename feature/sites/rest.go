@@ -22,12 +22,16 @@ func (s *Sites) routes() []access.Route {
 	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.QueriesNetwork}
 	export := access.Row{Needs: access.Add | access.Pin, On: "one's own keys", Audited: true}
 	return []access.Route{
-		{Pattern: "GET /names", Row: read, Handle: rest.Returns(s.serveList)},
+		{Pattern: "GET /names", Row: read, Handle: fault.List(rest.Returns(s.serveList))},
 		{Pattern: "GET /names/{name}", Row: read, Handle: rest.Returns(s.serveName)},
-		{Pattern: "GET /names/{name}/history", Row: read, Handle: rest.Returns(s.serveHistory)},
-		{Pattern: "GET /names/{name}/domains", Row: check, Handle: rest.Returns(s.serveDomains)},
-		{Pattern: "GET /names/{name}/blocks", Row: walk, Handle: rest.Returns(s.serveBlocks)},
-		{Pattern: "GET /history/names", Row: read, Handle: rest.Returns(s.serveHistory)},
+		{Pattern: "GET /names/{name}/history", Row: read,
+			Handle: fault.List(rest.Returns(s.serveHistory), "limit")},
+		{Pattern: "GET /names/{name}/domains", Row: check,
+			Handle: fault.List(rest.Returns(s.serveDomains))},
+		{Pattern: "GET /names/{name}/blocks", Row: walk,
+			Handle: fault.List(rest.Returns(s.serveBlocks), "at")},
+		{Pattern: "GET /history/names", Row: read,
+			Handle: fault.List(rest.Returns(s.serveHistory), "limit")},
 		{Pattern: "POST /names/{name}", Row: write, Handle: rest.Returns(s.serveChange)},
 		{Pattern: "POST /names/{name}/check", Row: try, Handle: rest.Returns(s.serveCheck)},
 		{Pattern: "POST /names/{name}/export", Row: export, Handle: s.serveExport},

@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -29,9 +30,10 @@ type Scanner interface {
 }
 
 // Query selects the pins that meet all its conditions. The first of these fields that is set
-// decides the order: Meta (by the value of its lowest key), NamePrefix (by name), ByName or ByDate.
-// The default order is by CID.
+// decides the order: Meta (by the value of its lowest key), Name, NamePrefix (by name), ByName or
+// ByDate. The default order is by CID.
 type Query struct {
+	Name           string // the whole name; empty: any
 	NamePrefix     string
 	Meta           map[string]string         // required metadata; an empty value matches any value
 	Keep           func(clusterapi.Pin) bool // an optional filter that a pin must also pass
@@ -56,7 +58,7 @@ type Span struct {
 func (q Query) index() pinset.Query {
 	index := pinset.Query{ByName: q.ByName, ByDate: q.ByDate, Backward: q.Backward, After: q.After}
 	if len(q.Meta) == 0 {
-		index.NamePrefix = q.NamePrefix
+		index.NamePrefix = cmp.Or(q.Name, q.NamePrefix)
 		return index
 	}
 	// Choose the lowest metadata key, so that every page uses the same index.
@@ -66,6 +68,9 @@ func (q Query) index() pinset.Query {
 }
 
 func (q Query) matches(pin clusterapi.Pin) bool {
+	if q.Name != "" && pin.Name != q.Name {
+		return false
+	}
 	for key, want := range q.Meta {
 		if value, ok := pin.Metadata[key]; !ok || want != "" && value != want {
 			return false

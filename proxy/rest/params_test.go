@@ -69,3 +69,32 @@ func TestDescribedParametersAreKnown(t *testing.T) {
 		}
 	}
 }
+
+func TestListsOfPinsApplyTheirFilters(t *testing.T) {
+	f := newFake()
+	for c, name := range map[string]string{cid1: "cat", cid2: "catalog"} {
+		f.pins[c] = clusterapi.PinWithOpts(mustCid(c), clusterapi.PinOptions{Name: name})
+	}
+	server, both := serve(t, f, nil), "/pins?cids="+cid1+","+cid2
+	for path, want := range map[string]struct{ status, pins int }{
+		"/allocations?name=cat":                  {200, 1},
+		"/allocations?name=cat&name-prefix=c":    {200, 1},
+		"/allocations?name=cat&name-prefix=cata": {204, 0},
+		"/allocations?name=ca":                   {204, 0},
+		"/allocations?name=":                     {400, 0},
+		"/allocations?since=1":                   {400, 0},
+		"/allocations?cids=" + cid1:              {400, 0},
+		"/pins?local=true&name=cat":              {400, 0},
+		"/pins?local=true&meta-a=b":              {400, 0},
+		"/pins?local=false&filter=&cids=":        {200, 2}, // as IPFS Cluster's client sends it
+		both + "&limit=1":                        {400, 0},
+		both + "&filter=pinned":                  {200, 2},
+		both + "&filter=error":                   {204, 0},
+		both + "&filter=error&local=true":        {204, 0},
+	} {
+		got := ask(t, http.MethodGet, server.URL+path, "")
+		if got.StatusCode != want.status || strings.Count(got.body, `"name":"cat`) != want.pins {
+			t.Errorf("%s: status %d, body %s, want %+v", path, got.StatusCode, got.body, want)
+		}
+	}
+}

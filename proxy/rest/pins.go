@@ -132,12 +132,20 @@ const (
 	nextHeader = "X-Underlay-Next"
 )
 
-// parseSelection parses the parameters name-prefix, meta-KEY, limit and after. all reports that the
-// request has none of them.
+// pinFilters returns the filters of both lists of pins, followed by more.
+func pinFilters(more ...string) []string {
+	return append([]string{"name", "name-prefix", "meta-KEY", "limit", "after", "filter"}, more...)
+}
+
+// parseSelection parses the parameters name, name-prefix, meta-KEY, limit and after. all reports
+// that the request has none of them.
 func parseSelection(r *http.Request) (q pins.Query, all bool, err error) {
 	params := r.URL.Query()
-	q = pins.Query{NamePrefix: params.Get("name-prefix"), After: params.Get("after"),
-		Meta: make(map[string]string)}
+	q = pins.Query{Name: params.Get("name"), NamePrefix: params.Get("name-prefix"),
+		After: params.Get("after"), Meta: make(map[string]string)}
+	if params.Has("name") && q.Name == "" {
+		return q, false, badRequest("parameter name invalid: it is empty; to list all pins, leave it out")
+	}
 	for name, values := range params {
 		if key, ok := strings.CutPrefix(name, "meta-"); ok && key == "" {
 			return q, false, badRequest("parameter %s invalid: the metadata key is missing", name)
@@ -146,7 +154,7 @@ func parseSelection(r *http.Request) (q pins.Query, all bool, err error) {
 		}
 	}
 	q.Limit, err = LimitParam(r, 0, MaxLimit)
-	return q, q.NamePrefix+q.After == "" && len(q.Meta)+q.Limit == 0, err
+	return q, q.Name+q.NamePrefix+q.After == "" && len(q.Meta)+q.Limit == 0, err
 }
 
 // writeSelected streams the results for the selected pins. A page is collected first, because the

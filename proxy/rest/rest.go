@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/gorilla/mux"
@@ -132,14 +133,16 @@ func Routes() []access.Route {
 	return routes
 }
 
-// routes returns the table of routes. The first match wins, and {hash} also matches "recover" and
-// "rebalance".
+// routes returns the table of routes. The first match wins.
 func (h *handlers) routes() []access.Route {
-	const byPath = "/pins/{keyType:ipfs|ipns|ipld}/{path:.*}"
+	return slices.Concat(h.memberRoutes(), h.pinRoutes(), h.operationRoutes())
+}
+
+func (h *handlers) memberRoutes() []access.Route {
 	return []access.Route{
 		{Pattern: "GET /id", Handle: Returns(h.id)},
 		{Pattern: "GET /version", Handle: Returns(h.version)},
-		{Pattern: "GET /peers", Handle: h.peers},
+		{Pattern: "GET /peers", Handle: fault.List(h.peers)},
 		{Pattern: "POST /peers", Handle: Returns(h.peerAdd)},
 		{Pattern: "DELETE /peers/{peer}", Handle: NoContent(h.peerRemove)},
 		{Pattern: "POST /peers/{peer}/drain", Handle: NoContent(h.drain)},
@@ -149,17 +152,26 @@ func (h *handlers) routes() []access.Route {
 		{Pattern: "POST /leader/{peer}", Handle: NoContent(h.chooseLeader)},
 		{Pattern: "DELETE /leader", Handle: NoContent(h.releaseLeader)},
 		{Pattern: "POST /upgrade/finish", Handle: Returns(h.finishUpgrade)},
+	}
+}
+
+// pinRoutes depend on their order, because {hash} also matches "recover" and "rebalance".
+func (h *handlers) pinRoutes() []access.Route {
+	const byPath = "/pins/{keyType:ipfs|ipns|ipld}/{path:.*}"
+	return []access.Route{
 		{Pattern: "POST /add", Handle: h.add},
-		{Pattern: "GET /allocations", Handle: h.allocations},
+		{Pattern: "GET /allocations", Handle: fault.List(h.allocations, pinFilters()...)},
 		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, h.allocation)},
-		{Pattern: "GET /pins", Handle: h.statusAll},
+		{Pattern: "GET /pins",
+			Handle: fault.List(h.statusAll, pinFilters("cids", "local", "all-peers")...)},
 		{Pattern: "POST /pins", Handle: access.WithAllOwners(h.bulk)},
 		{Pattern: "POST /pins/{hash}/recover", Handle: WithParam(cidParam, h.recoverOne)},
 		{Pattern: "POST /pins/recover", Handle: h.recoverAll},
 		{Pattern: "POST /pins/rebalance", Handle: h.rebalance},
 		{Pattern: "GET /pins/{hash}", Handle: WithParam(cidParam, h.status)},
-		{Pattern: "GET /pins/{hash}/claims", Handle: WithParam(cidParam, h.claims)},
-		{Pattern: "GET /pins/{hash}/announcements", Handle: WithParam(cidParam, h.announcements)},
+		{Pattern: "GET /pins/{hash}/claims", Handle: fault.List(WithParam(cidParam, h.claims))},
+		{Pattern: "GET /pins/{hash}/announcements",
+			Handle: fault.List(WithParam(cidParam, h.announcements))},
 		{Pattern: "GET /check", Handle: Returns(h.checkRetrievable)},
 		{Pattern: "POST /pins/{hash}", Handle: WithParam(cidParam, h.pin)},
 		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, h.pinPath)},
@@ -168,30 +180,35 @@ func (h *handlers) routes() []access.Route {
 		// After the routes by path, because /pins/ipns/claims/own is a path.
 		{Pattern: "POST /pins/{hash}/claims/own", Handle: WithParam(cidParam, h.amend)},
 		{Pattern: "DELETE /pins/{hash}/claims/own", Handle: WithParam(cidParam, h.unpinOwn)},
-		{Pattern: "GET /backup", Handle: h.backup},
+	}
+}
+
+func (h *handlers) operationRoutes() []access.Route {
+	return []access.Route{
+		{Pattern: "GET /backup", Handle: fault.List(h.backup)},
 		{Pattern: "POST /restore", Handle: Returns(h.restore)},
 		{Pattern: "POST /restore/plan", Handle: Returns(h.restorePlan)},
 		{Pattern: "POST /restore/part", Handle: Returns(h.restorePart)},
 		{Pattern: "POST /restore/missing", Handle: Returns(h.restoreMissing)},
 		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, h.repoGC)},
 		{Pattern: "POST " + member.VerifyPath, Handle: h.verify, Forwarded: true},
-		{Pattern: "GET /cold", Handle: Returns(h.coldStores)},
+		{Pattern: "GET /cold", Handle: fault.List(Returns(h.coldStores))},
 		{Pattern: "DELETE /cold/{store}", Handle: NoContent(h.removeColdStore)},
-		{Pattern: "GET /events", Handle: h.events},
+		{Pattern: "GET /events", Handle: fault.List(h.events, "since", "type")},
 		{Pattern: "GET /overview", Handle: Returns(h.overview)},
-		{Pattern: "GET /traffic", Handle: Returns(h.traffic)},
+		{Pattern: "GET /traffic", Handle: fault.List(Returns(h.traffic))},
 		{Pattern: "GET /health", Handle: h.health},
-		{Pattern: "GET /health/alerts", Handle: Returns(h.alerts)},
+		{Pattern: "GET /health/alerts", Handle: fault.List(Returns(h.alerts))},
 		{Pattern: "GET /health/bandwidth", Handle: Returns(h.bandwidth)},
 		{Pattern: "GET /health/graph", Handle: Returns(h.graph)},
 		{Pattern: "GET " + member.ConsensusPath, Handle: Returns(h.consensus), Forwarded: true},
-		{Pattern: "GET /monitor/metrics", Handle: Returns(h.metricNames)},
-		{Pattern: "GET /monitor/metrics/{name}", Handle: Returns(h.metrics)},
-		{Pattern: "GET /deny", Handle: Returns(h.listDenials)},
+		{Pattern: "GET /monitor/metrics", Handle: fault.List(Returns(h.metricNames))},
+		{Pattern: "GET /monitor/metrics/{name}", Handle: fault.List(Returns(h.metrics))},
+		{Pattern: "GET /deny", Handle: fault.List(Returns(h.listDenials))},
 		{Pattern: "GET /deny/rule", Handle: Returns(h.denyRule)},
 		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, h.addDenial)},
 		{Pattern: "DELETE /deny", Handle: NoContent(h.removeDenial)},
-		{Pattern: "GET /audit", Handle: h.audit},
+		{Pattern: "GET /audit", Handle: fault.List(h.audit, "since", "limit", "no-pins")},
 		{Pattern: "POST /secret", Handle: Returns(h.rotateSecret)},
 	}
 }
@@ -216,7 +233,8 @@ func unrouted(router *mux.Router) fault.Handler {
 }
 
 // check refuses pages of other sites, ambiguous URLs and misspelled parameters. CORS would only
-// hide the response to a write from such a page. Other unknown parameters get a warning.
+// hide the response to a write from such a page. Other unknown parameters get a warning. A list
+// also refuses the filters of other routes, see fault.List.
 func (h *handlers) check(next http.Handler) http.Handler {
 	return withErrors(h.Logger, func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -25,22 +26,9 @@ func (h *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if s := q.Get("cids"); s != "" {
-		cids, err := cids(s)
-		if err != nil {
-			return err
-		}
-		return Stream(h.Logger, w, r, h.statusOf(cids, local))
-	}
 	filter, err := statuses(q.Get("filter"))
 	if err != nil {
 		return err
-	}
-	if local {
-		return Stream(h.Logger, w, r, func(ctx context.Context,
-			emit func(clusterapi.GlobalPinInfo) error) error {
-			return h.Cluster.StatusAllLocal(ctx, filter, asGlobal(emit))
-		})
 	}
 	selection, all, err := parseSelection(r)
 	if err != nil {
@@ -54,7 +42,22 @@ func (h *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if allPeers { // the filter only selects pins
 		peers = clusterapi.TrackerStatusUndefined
 	}
-	if all {
+	switch listed := q.Get("cids"); {
+	case !all && (local || listed != ""):
+		return badRequest("parameters invalid: with cids or local, this list does not apply name, " +
+			"name-prefix, meta-KEY, limit or after; leave out either kind")
+	case listed != "":
+		cids, err := cids(listed)
+		if err != nil {
+			return err
+		}
+		return Stream(h.Logger, w, r, h.statusOf(cids, local, filter, peers))
+	case local:
+		return Stream(h.Logger, w, r, func(ctx context.Context,
+			emit func(clusterapi.GlobalPinInfo) error) error {
+			return h.Cluster.StatusAllLocal(ctx, filter, asGlobal(emit))
+		})
+	case all:
 		matches := func(info pinstatus.Status) bool { return !allPeers || info.Matches(filter) }
 		return Stream(h.Logger, w, r, func(ctx context.Context, emit func(pinstatus.Status) error) error {
 			candidates := func(index uint64) ([]clusterapi.Cid, bool) {
@@ -63,29 +66,43 @@ func (h *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 			return h.Cluster.StatusAmong(ctx, candidates, peers, filtered(matches, emit))
 		})
 	}
-	return writeSelected(h, w, r, selection,
-		func(ctx context.Context, pins []clusterapi.Pin) ([]*pinstatus.Status, error) {
-			found, err := h.Cluster.StatusOf(ctx, pins, peers)
-			if err != nil {
-				return nil, err
-			}
-			for i, info := range found {
-				if info != nil && !info.Matches(filter) {
-					found[i] = nil
-				}
-			}
-			return found, nil
-		})
+	return writeSelected(h, w, r, selection, h.matchingStatuses(filter, peers))
 }
 
-// statusOf looks up several CIDs. An error for one does not affect the others.
-func (h *handlers) statusOf(cids []clusterapi.Cid, local bool) producer[pinstatus.Status] {
+// matchingStatuses returns the conversion for writeSelected that skips the pins whose status does
+// not match filter. A status has only the peers that match peers.
+func (h *handlers) matchingStatuses(filter, peers clusterapi.TrackerStatus) func(context.Context,
+	[]clusterapi.Pin) ([]*pinstatus.Status, error) {
+	return func(ctx context.Context, pins []clusterapi.Pin) ([]*pinstatus.Status, error) {
+		found, err := h.Cluster.StatusOf(ctx, pins, peers)
+		if err != nil {
+			return nil, err
+		}
+		for i, info := range found {
+			if info != nil && !info.Matches(filter) {
+				found[i] = nil
+			}
+		}
+		return found, nil
+	}
+}
+
+// statusOf looks up several CIDs, with the filters of matchingStatuses. An error for one CID does
+// not affect the others.
+func (h *handlers) statusOf(cids []clusterapi.Cid, local bool,
+	filter, peers clusterapi.TrackerStatus) producer[pinstatus.Status] {
 	return func(ctx context.Context, emit func(pinstatus.Status) error) error {
 		return errors.Join(request.Each(ctx, cids, func(c clusterapi.Cid) error {
 			info, err := h.statusOne(ctx, c, local)
 			if err != nil {
 				return fmt.Errorf("status of %s: %w", c, err)
 			}
+			if filter != clusterapi.TrackerStatusUndefined && !info.Matches(filter) {
+				return nil
+			}
+			maps.DeleteFunc(info.PeerMap, func(_ string, p clusterapi.PinInfoShort) bool {
+				return !p.Status.Match(peers)
+			})
 			return emit(info)
 		})...)
 	}

@@ -34,7 +34,7 @@ func testBadRequests(t *testing.T, c *Cluster) {
 	p.awaitSettledRequests(t)
 	before := p.state(t)
 	for _, requests := range []func(kept string) []badRequest{restRequests, optionRequests,
-		bulkRequests, accessRequests, pinningRequests, rpcRequests} {
+		bulkRequests, accessRequests, pinningRequests, rpcRequests, listRequests} {
 		for _, r := range requests(kept) {
 			p.expectRefusal(t, r)
 		}

@@ -178,3 +178,30 @@ func rpcRequests(kept string) []badRequest {
 func bulkRequests(string) []badRequest {
 	return []badRequest{{method: "PUT", url: "/pins", body: "{}", code: 405}}
 }
+
+// listRequests give each list the filters of other routes.
+func listRequests(kept string) (all []badRequest) {
+	lists := []string{
+		"GET /allocations", "GET /pins", "GET /pins/" + kept + "/claims",
+		"GET /pins/" + kept + "/announcements", "GET /peers", "GET /backup", "GET /cold", "GET /events",
+		"GET /traffic", "GET /health/alerts", "GET /monitor/metrics", "GET /monitor/metrics/x",
+		"GET /deny", "GET /audit", "GET /psa/pins", "GET /backups", "POST /backups/snapshots",
+		"GET /backups/problems", "GET /moves", "GET /moves/x/problems", "GET /names",
+		"GET /names/x/history", "GET /names/x/domains", "GET /names/x/blocks", "GET /history/names",
+		"GET /certificates", "GET /mirrors", "GET /lists", "GET /buckets", "GET /access/directory",
+		"GET /access/accounts", "GET /access/tokens", "GET /access/users", "GET /access/s3keys",
+		"GET /access/gatewaykeys",
+	}
+	for _, list := range lists {
+		method, path, _ := strings.Cut(list, " ")
+		other := "since"
+		if path == "/events" || path == "/audit" {
+			other = "name"
+		}
+		for _, filter := range []string{other, "rule"} {
+			all = append(all, badRequest{method: method, url: path + "?" + filter + "=1", code: 400,
+				says: "does not apply"})
+		}
+	}
+	return all
+}

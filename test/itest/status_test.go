@@ -188,6 +188,8 @@ func testListingsBySelection(t *testing.T, c *Cluster) {
 		for query, want := range map[string]struct{ items, pages int }{
 			"name-prefix=red%2F&limit=7":          {50, 8},
 			"name-prefix=red%2F&limit=50":         {50, 1},
+			"name=red":                            {0, 1},
+			"name=red%2F00&limit=5":               {1, 1},
 			"name-prefix=red":                     {50, 1},
 			"meta-tens=3&limit=3":                 {10, 4},
 			"meta-tens=3&meta-color=gre&limit=2":  {5, 3},

@@ -166,6 +166,9 @@ func listCases() []testCase {
 			rest("GET /allocations", "filter=pin,nonsense").named("a partly unknown filter").only(
 				"list ").inAnyOrder(),
 			rest("GET /allocations").named("no filter").only("list ").inAnyOrder(),
+			rest("GET /allocations", "name=list a").named("by name").only("list ").inAnyOrder(),
+			rest("GET /allocations", "since=1").named("another route's filter").only(
+				"list ").inAnyOrder(),
 		}},
 		{"status", []step{
 			pin(held, "name=status a"), pin(absent, "name=status absent", "replication=1",
@@ -186,6 +189,8 @@ func listCases() []testCase {
 			rest("GET /pins", "cids="+held+","+absent, "local=true").named("several here").only(
 				`"name":"status`).inAnyOrder().mask(maskAddresses...),
 			rest("GET /pins", "cids="+nowhere("status")).named("not pinned").mask(maskAddresses...),
+			rest("GET /pins", "cids="+held, "filter=pin_error").named("CIDs with a filter").mask(
+				maskAddresses...),
 			rest("GET /pins", "cids=nonsense").named("no CID"),
 			rest("GET /pins", "cids="+held+",").named("an empty CID"),
 			rest("POST /pins/{hash}/recover").at("/pins/" + held + "/recover").mask(maskAddresses...),

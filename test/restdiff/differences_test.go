@@ -79,9 +79,13 @@ func refusalDifferences() []apidiff.Difference {
 		twice   = "the stock API answers with an error and still pins"
 		silent  = "an unknown value is refused; the stock API replaces it with a default"
 		detail  = "the message has more details"
+		ignored = "a list applies or refuses each filter; the stock API ignores this one"
 	)
 	return []apidiff.Difference{
 		{Test: "members", Step: "*", Field: "body[0].message", Ours: "^\"error decoding ", Why: detail},
+		{Test: "allocations", Step: "by name", Field: "*", Why: ignored},
+		{Test: "allocations", Step: "another route's filter", Field: "*", Why: ignored},
+		{Test: "status", Step: "CIDs with a filter", Field: "*", Why: ignored},
 		{Test: "gc", Step: "invalid local", Field: "*", Why: silent},
 		{Test: "status", Step: "*invalid local", Field: "*", Why: silent},
 		{Test: "status", Step: "*no CID", Field: "body[0].message", Ours: "names no content",

@@ -61,7 +61,7 @@ func (l *Lists) Feature() feature.Feature {
 		Does: access.QueriesNetwork, Audited: true}
 	return feature.Feature{
 		Routes: []access.Route{
-			{Pattern: "GET /lists", Row: read, Handle: rest.Returns(l.serveList)},
+			{Pattern: "GET /lists", Row: read, Handle: fault.List(rest.Returns(l.serveList))},
 			{Pattern: "POST /lists/{name}", Row: write, Handle: rest.Returns(l.servePublish)},
 		},
 		LeaderTasks: []leadertask.Task{newUpdater(l).task()},
