@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -81,6 +82,28 @@ func (q *Quotas) CheckSize(account authz.Owner, bytes uint64) error {
 		return err
 	}
 	return q.OverBytes(account, bytes)
+}
+
+// RoomForPin returns the bytes that are left in an account's quota, or a QuotaError if the account
+// may have no further pin. It reads linearizably unless ctx is stale.
+func (c *Consensus) RoomForPin(ctx context.Context, account authz.Owner) (uint64, error) {
+	if !account.Limited() {
+		return math.MaxUint64, nil
+	}
+	usage, err := c.UsageWithInterim(ctx, account.Name)
+	if err == nil && account.MaxPins > 0 && usage.Pins >= account.MaxPins {
+		usage, err = c.Usage(WithStale(ctx), account.Name)
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case account.MaxPins > 0 && usage.Pins >= account.MaxPins:
+		return 0, &QuotaError{Account: account, Usage: usage, err: ErrOverPins,
+			name: c.Quotas.accountLabel(account.Name)}
+	case account.MaxBytes == 0:
+		return math.MaxUint64, nil
+	}
+	return account.MaxBytes - min(usage.Bytes, account.MaxBytes), nil
 }
 
 // SetAccountNamer sets the function that maps an account ID to its name, or to the ID itself if it

@@ -69,6 +69,7 @@ const (
 	Self      = "self"       // the key called self
 	Setting   = "setting"    // settings of the IPFS node
 	Share     = "share"      // links to private objects
+	Upload    = "upload"     // the marks of spent upload links, and the ID that links name
 )
 
 // BucketSettings is the key prefix of the records with the buckets' settings. They are leased,
@@ -113,6 +114,8 @@ var all = [...]Space{
 	{Name: Self, Overwritten: true, Initial: true, Sealed: true}, // even a listing creates it
 	{Name: Setting, Sealed: true},
 	{Name: Share, Overwritten: true, NoBackup: true, Urgent: true}, // no restore undoes a revocation
+	// No restore revives a link, and a link alone is no content.
+	{Name: Upload, Overwritten: true, Initial: true, NoBackup: true},
 }
 
 // All returns all spaces.

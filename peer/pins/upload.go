@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
@@ -120,4 +121,45 @@ func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base clusterapi.Cid
 			}
 			return pin, err
 		})
+}
+
+// CommitUpload is PinUploaded for a resource that makes its own claim on complete content. decide
+// returns the owner of that claim and all operations of the commit, as in consensus.Transact. It
+// must make the claim with the Write that it gets.
+func (p *Pinset) CommitUpload(ctx context.Context, w Write, c clusterapi.Cid,
+	decide func(context.Context, Write) (owner string, _ []pinset.Op, _ error),
+) (await func(context.Context) error, err error) {
+	var owner string
+	var index uint64
+	commit := func(ctx context.Context, w Write) error {
+		done, err := p.transactWithTrials(ctx, w, func(ctx context.Context) (ops []pinset.Op, err error) {
+			owner, ops, err = decide(ctx, w)
+			return w.gathered.withSpilledSizes(ops...), err
+		})
+		if err != nil {
+			return err
+		}
+		index = done.Index
+		return p.awaitApplied(ctx, index)
+	}
+	gathered, err := p.gatherer.commitContent(ctx, w, []clusterapi.Pin{clusterapi.PinCid(c)},
+		allStored, commit)
+	if err != nil {
+		return nil, err
+	}
+	return p.awaitAll(ctx, owner, gathered, index), nil
+}
+
+// AwaitClaim waits for the holders that the acknowledgement of an owner's claim needs, whichever
+// peer has committed it. The error is state.ErrNotFound if there is no such claim.
+func (p *Pinset) AwaitClaim(ctx context.Context, c clusterapi.Cid, owner string) error {
+	entry, err := p.currentEntry(ctx, c)
+	if err != nil {
+		return err
+	}
+	if !entry.PinOf(owner).Defined() {
+		return state.ErrNotFound
+	}
+	const unknownSource = ""
+	return p.awaitHolders(entry.Pin, entry.PinOf(owner), entry.Revision, unknownSource)(ctx)
 }
