@@ -61,6 +61,7 @@ nav:
       - docs/reference/kubo-settings.md
       - docs/reference/access.md
       - docs/reference/rest.md
+      - docs/reference/uploads.md
       - docs/reference/cids.md
       - docs/reference/gateway.md
       - docs/reference/names.md

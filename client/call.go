@@ -175,6 +175,9 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the answer of %s: %w: %w", c.URL(), ErrUnreachable, err)
 	}
+	if own := pinningError(r, resp.StatusCode, raw); own != nil {
+		return nil, own
+	}
 	other := c.otherServer(resp, raw)
 	if resp.StatusCode < 300 { // a page, which the API never sends
 		return nil, other

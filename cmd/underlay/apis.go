@@ -226,7 +226,8 @@ func (d *daemon) installHandlers(s *apiServers) []task {
 	}
 	s.api = d.meter.Private(d.guard, console.FromRoot(guarded(d.private)))
 	s.rest = d.meter.Private(d.guard, guarded(d.rest))
-	pinning := httpserver.Health(d.ready, d.pinning.Handler())
+	pinning := d.uploads.Admit(d.pinning.Handler(), pinningCost, accounts.Pinning)
+	pinning = httpserver.Health(d.ready, pinning)
 	s.psa = d.meter.Pinning(d.guard, d.guard.WrapPinning(pinning))
 	if api := d.s3.Handler(); api != nil {
 		s.s3 = d.meter.S3(api.Target, api)

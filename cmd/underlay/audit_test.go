@@ -32,6 +32,8 @@ func auditExceptions() []auditException {
 			POST /add, POST /ui/add, POST /ui/pins/{cid}/mend, add, add with nocopy, block/put,
 			dag/import, dag/put, object/new, object/put, object/patch/add-link,
 			object/patch/append-data, object/patch/rm-link, object/patch/set-data`},
+		{reason: "a link is not stored; the event of its upload names its credential", names: `
+			POST /psa/uploads/links`},
 		{reason: "it only reads; its body may have the key of a bucket", names: `
 			POST /backups/snapshots`},
 		{reason: "they retry, check or move copies, and change no claim", names: `

@@ -51,7 +51,8 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 
 func (d *daemon) pinningOptions() (pinservice.Options, error) {
 	return pinservice.Options{HTTPHeaders: d.node.API.HTTPHeaders, Owner: d.guard.Owner,
-		AllPins: d.conf.PSA.AllPins, Logger: d.log(logging.API)}, nil
+		AllPins: d.conf.PSA.AllPins, Logger: d.log(logging.API), Accounts: d.guard,
+		Gateway: gatewayURL(d.conf.Gateway), Uploads: d.uploads, Denies: d.deniesBlock}, nil
 }
 
 func (d *daemon) sitesOptions() (sites.Options, error) {

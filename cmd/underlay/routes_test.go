@@ -50,7 +50,8 @@ func TestRoutesAreDescribed(t *testing.T) {
 	described := make(map[string]bool)
 	for path, item := range doc.Paths.Map() {
 		// Other handlers answer these.
-		if strings.HasPrefix(path, "/access/") || path == "/healthz" || path == "/readyz" {
+		if strings.HasPrefix(path, "/access/") || strings.HasPrefix(path, "/psa/") ||
+			path == "/healthz" || path == "/readyz" {
 			continue
 		}
 		for method := range item.Operations() {

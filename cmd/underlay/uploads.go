@@ -27,6 +27,14 @@ func (d *daemon) uploadCost(r *http.Request) int64 {
 	return rpc.UploadCost(r)
 }
 
+// pinningCost is uploadCost for the pinning service's own listener.
+func pinningCost(r *http.Request) int64 {
+	if r.Method != http.MethodPost || r.URL.Path != "/uploads" {
+		return 0
+	}
+	return upload.UsualCost
+}
+
 // forwardedCost is uploadCost for the requests of members. Their own transfers cost nothing.
 func forwardedCost(r *http.Request) int64 {
 	if r.Method == http.MethodOptions || !isForwarded(r) {

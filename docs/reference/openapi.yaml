@@ -361,6 +361,78 @@ paths:
           content:
             application/x-ndjson: { schema: { type: object } }
         "503": { $ref: "#/components/responses/Error" }
+  /psa/uploads:
+    servers:
+      - url: http://127.0.0.1:9095
+    post:
+      operationId: upload
+      summary: Store one file as a request of the pinning service.
+      description: >-
+        Each parameter `meta-KEY` is an item of the request's metadata. docs/reference/uploads.md
+        has the other statuses.
+      parameters:
+        - { name: name, in: query, description: "The name of the request; by default that of the file.", schema: { type: string, maxLength: 255 } }
+      requestBody:
+        required: true
+        content:
+          multipart/form-data: { schema: { type: object, properties: { file: { type: string, format: binary } } } }
+      responses:
+        "200":
+          description: Enough peers hold the file.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [requestid, status, created, pin, delegates]
+                additionalProperties: false
+                properties:
+                  requestid: { type: string }
+                  status: { type: string, enum: [pinned] }
+                  created: { type: string, format: date-time }
+                  delegates: { type: array, maxItems: 0, items: { type: string } }
+                  pin:
+                    type: object
+                    required: [cid, name, meta]
+                    additionalProperties: false
+                    properties:
+                      cid: { type: string }
+                      name: { type: string }
+                      meta: { type: object, description: "The given items, and `upload_size` and `upload_type`.", additionalProperties: { type: string } }
+        "400": { $ref: "#/components/responses/PinningError" }
+        "409": { $ref: "#/components/responses/PinningError" }
+        "451": { $ref: "#/components/responses/PinningError" }
+  /psa/uploads/links:
+    servers:
+      - url: http://127.0.0.1:9095
+    post:
+      operationId: createUploadLink
+      summary: Make a link to the gateway with which anybody can upload one file.
+      description: The link takes the body of /psa/uploads, and has its response.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                expires: { type: string, default: 10m, description: "The lifetime, at most 24h." }
+                max_bytes: { type: integer, minimum: 1, default: 10000000 }
+                types: { type: array, minItems: 1, items: { type: string }, description: "Media types, or families such as `image/*`; by default all." }
+                meta: { type: object, additionalProperties: { type: string } }
+      responses:
+        "200":
+          description: The link.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [url, expires]
+                additionalProperties: false
+                properties:
+                  url: { type: string }
+                  expires: { type: string, format: date-time }
+        "400": { $ref: "#/components/responses/PinningError" }
+        "409": { $ref: "#/components/responses/PinningError" }
   /lists:
     get:
       operationId: listPublishedLists
@@ -1716,6 +1788,15 @@ components:
       description: The request has failed. With status 504 it may still have taken effect.
       content:
         application/json: { schema: { $ref: "#/components/schemas/Error" } }
+    PinningError:
+      description: The request has failed. The error has the form of the pinning service.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [error]
+            properties:
+              error: { type: object, required: [reason], properties: { reason: { type: string }, details: { type: string } } }
   schemas:
     Name:
       type: object

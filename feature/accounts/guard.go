@@ -155,7 +155,7 @@ func (g *Guard) Wrap(next http.Handler, dialect Dialect) http.Handler {
 // WrapPinning is Wrap for a listener with the pinning service at its root.
 func (g *Guard) WrapPinning(next http.Handler) http.Handler {
 	return g.wrap(next, Pinning, func(r *http.Request) (access.Row, bool) {
-		if r.URL.Path == "/pins" || strings.HasPrefix(r.URL.Path, "/pins/") {
+		if p := r.URL.Path + "/"; strings.HasPrefix(p, "/pins/") || strings.HasPrefix(p, "/uploads/") {
 			r = &http.Request{Method: r.Method, URL: &url.URL{Path: "/psa" + r.URL.Path}}
 		}
 		return g.Row(r)

@@ -10,19 +10,20 @@ import (
 
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/pins"
 )
 
 func (r request) owner() string { return authz.ForRequest + r.id.String() }
 
 func isRequest(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, authz.ForRequest) }
 
-// clusterPin returns the requested pin.
+// clusterPin returns the requested pin. That of an upload has neither name nor metadata, because
+// many visitors may send the same file, and all claims on a CID are in one record.
 func (r request) clusterPin() clusterapi.Pin {
-	return clusterapi.PinWithOpts(r.pin.Cid, clusterapi.PinOptions{
-		Name: r.pin.Name, Mode: clusterapi.PinModeRecursive, Origins: slices.Clone(r.pin.Origins),
-		Metadata: maps.Clone(r.pin.Meta),
-	})
+	o := clusterapi.PinOptions{Mode: clusterapi.PinModeRecursive, Origins: slices.Clone(r.pin.Origins)}
+	if !r.isUpload() {
+		o.Name, o.Metadata = r.pin.Name, maps.Clone(r.pin.Meta)
+	}
+	return clusterapi.PinWithOpts(r.pin.Cid, o)
 }
 
 // cidDraft is the part of a change for one CID.
@@ -95,10 +96,10 @@ func (d *draft) finishCID(cd *cidDraft) error {
 	case !requested && cd.successor.Defined():
 		d.ops = append(d.ops, pinset.SetValueOp(markerKey(cd.Cid), []byte(cd.successor.String())))
 	case !requested && marker.Revision != 0:
-		cd.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
+		cd.Entry = d.allocator.TrimHolders(d.ctx, d.write, rest)
 		d.ops = append(d.ops, d.markers.Delete(marker))
 	default:
-		cd.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
+		cd.Entry = d.allocator.TrimHolders(d.ctx, d.write, rest)
 		if cd.released || len(cd.created) > 0 && !cd.knownToBeHeld() {
 			d.ops = append(d.ops, pinset.SetValueOp(markerKey(cd.Cid), nil))
 		}
@@ -122,8 +123,11 @@ func (d *draft) claim(cd *cidDraft, r request) (err error) {
 	if r.account != account.Name {
 		account = authz.Owner{Name: r.account}
 	}
-	cd.Entry, err = d.allocator.Claim(d.ctx, pins.Write{}, cd.Entry, account.ClaimOf(r.owner()),
-		r.clusterPin())
+	pin := r.clusterPin()
+	if d.receiver != "" { // it has the blocks
+		pin.Allocations = append(pin.Allocations, d.receiver)
+	}
+	cd.Entry, err = d.allocator.Claim(d.ctx, d.write, cd.Entry, account.ClaimOf(r.owner()), pin)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
@@ -108,15 +109,7 @@ func (s *Service) handOver(ctx context.Context, some []record, from, to string) 
 func (s *Service) change(ctx context.Context, build func(*draft) error) error {
 	return pins.FollowPayer(authz.OwnerOf(ctx), func(payer authz.Owner) error {
 		_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-			reader, err := s.state.Pins(ctx)
-			if err != nil {
-				return nil, err
-			}
-			d := &draft{Service: s, ctx: ctx, payer: payer, pins: reader}
-			if err := build(d); err != nil {
-				return nil, err
-			}
-			return d.finish()
+			return (&draft{Service: s, ctx: ctx, payer: payer}).decide(build)
 		}, consensus.CommitOptions{Payer: &payer})
 		return err
 	})
@@ -130,6 +123,21 @@ type draft struct {
 	pins  consensus.PinReader
 	ops   []pinset.Op
 	cids  []*cidDraft
+
+	// These fields are set for an upload: its write, and the peer that has received it.
+	write    pins.Write
+	receiver peer.ID
+}
+
+// decide returns the operations of the change that build makes.
+func (d *draft) decide(build func(*draft) error) (_ []pinset.Op, err error) {
+	if d.pins, err = d.state.Pins(d.ctx); err != nil {
+		return nil, err
+	}
+	if err := build(d); err != nil {
+		return nil, err
+	}
+	return d.finish()
 }
 
 // store stores a request, provided the record under its timestamp is at this revision.

@@ -9,7 +9,7 @@
 //
 // Start reading at the routes below. record.go has the stored form, change.go and claim.go create
 // and delete requests, list.go and sources.go list them, and status.go finds their status.
-// plain.go adds the pins of other APIs.
+// plain.go adds the pins of other APIs. DESIGN.md explains uploads.
 package pinservice
 
 import (
@@ -63,6 +63,7 @@ type Service struct {
 	refusals  records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
 	index     requestIndex
 	round     settleRound
+	uploadParts
 }
 
 func newService(state *consensus.Consensus, cluster Cluster, a Allocator, o Options) *Service {
@@ -109,6 +110,7 @@ func (s *Service) Handler() http.Handler {
 			return route.Handle(w, r)
 		}))
 	}
+	s.handleUploads(mux)
 	return access.WithCORS(s.headers, cors.Options{AllowedHeaders: []string{"Authorization"}},
 		s.withErrors(func(w http.ResponseWriter, r *http.Request) error {
 			if err := access.CheckOrigin(r); err != nil {
@@ -119,6 +121,9 @@ func (s *Service) Handler() http.Handler {
 		}))
 }
 
+// reasonOverQuota is the specification's reason for an exceeded quota.
+const reasonOverQuota = "INSUFFICIENT_FUNDS"
+
 // withErrors adapts handle to http.Handler. It logs each error and sends it with its status.
 func (s *Service) withErrors(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -127,7 +132,7 @@ func (s *Service) withErrors(handle fault.Handler) http.Handler {
 			reason := ""
 			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
 				status = http.StatusConflict
-				reason = "INSUFFICIENT_FUNDS" // per the specification
+				reason = reasonOverQuota
 			}
 			fault.WritePinning(w, status, reason, err.Error())
 		}

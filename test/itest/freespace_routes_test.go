@@ -59,6 +59,8 @@ func spillRoutes() []spillRoute {
 		{name: "REST add of a CAR file", pin: spillRig.restAddCAR},
 		{name: "REST pin of a path", pin: spillRig.restPin},
 		{name: "pinning service", pin: spillRig.requestPin},
+		{name: "upload", pin: spillRig.upload},
+		{name: "upload link", pin: spillRig.uploadByLink},
 		{name: "S3 put", pin: spillRig.putObject},
 		{name: "S3 multipart", pin: spillRig.putParts},
 		{name: "S3 copy", pin: spillRig.copyObject},
@@ -177,6 +179,19 @@ func (r spillRig) requestPin(content []byte) (string, error) {
 	cid := r.elsewhere(content)
 	_, err := r.tight.RequestPin(cid, r.name)
 	return cid, err
+}
+
+func (r spillRig) upload(content []byte) (string, error) {
+	return testkit.BlockCID(string(content)), r.tight.UploadRequest(r.name, content)
+}
+
+func (r spillRig) uploadByLink(content []byte) (string, error) {
+	link, err := r.tight.UploadLink("{}")
+	if err != nil {
+		return "", err
+	}
+	made, err := r.tight.UploadByLink(link, r.name, content)
+	return made.Pin.Cid, err
 }
 
 // objectCID returns the CID of the route's object, unless its upload has failed.

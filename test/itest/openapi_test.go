@@ -153,6 +153,10 @@ func TestOpenAPI(t *testing.T) {
 		{"restoreMissing", http.MethodPost, "/restore/missing?force=true", string(backup), 400},
 		{"add", http.MethodPost, "/add?cid-profile=unixfs-v1-2025&format=unixfs-profile", oneFile, 200},
 		{"add", http.MethodPost, "/add?cid-profile=none", oneFile, 400},
+		{"upload", http.MethodPost, "/psa/uploads?meta-owner=ann", oneFile, 200},
+		{"upload", http.MethodPost, "/psa/uploads", "no form", 400},
+		{"createUploadLink", http.MethodPost, "/psa/uploads/links", `{"types":["image/*"]}`, 200},
+		{"createUploadLink", http.MethodPost, "/psa/uploads/links", `{"expires":"2d"}`, 400},
 		{"verify", http.MethodPost, "/ipfs/verify", "", 200},
 		{"verify", http.MethodPost, "/ipfs/verify?repair=perhaps", "", 400},
 		{"consensus", http.MethodGet, "/health/consensus", "", 200},
@@ -313,7 +317,11 @@ func operationOf(doc *openapi3.T, id string) (string, *openapi3.Operation) {
 
 // matches sends the request, and compares the response with the description.
 func (p *Peer) matches(e example, operation *openapi3.Operation) error {
-	req, err := http.NewRequest(e.method, p.REST+e.url, strings.NewReader(e.body))
+	server := p.REST
+	if strings.HasPrefix(e.url, "/psa/") {
+		server = p.API
+	}
+	req, err := http.NewRequest(e.method, server+e.url, strings.NewReader(e.body))
 	if err != nil {
 		return err
 	}

@@ -102,6 +102,7 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"TimesInAllForms", testTimesInAllForms},
 		{"UnusableSettings", testUnusableSettings},
 		{"BadStarts", testBadStarts},
+		{"WaysToUpload", testWaysToUpload},
 		{"MirrorCommands", testMirrorCommands},
 		{"LeadByCommand", testLeadByCommand},
 	})

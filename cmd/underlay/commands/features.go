@@ -46,7 +46,7 @@ func addCoreCommands(root *cobra.Command, g *cli.Globals) {
 		upgradeCommand(g), kubernetesCommand(g))
 	cli.AddEveryday(root, cli.GroupStore, addCommand(g), lsCommand(g), getCommand(g), catCommand(g),
 		pinCommand(g))
-	cli.AddToGroup(root, cli.GroupStore, gcCommand(g), eventsCommand(g))
+	cli.AddToGroup(root, cli.GroupStore, gcCommand(g), eventsCommand(g), uploadLinkCommand(g))
 	cli.AddToGroup(root, cli.GroupPublish, cdnCommand(g), checkCommand(g), trafficCommand(g))
 	cli.AddToGroup(root, cli.GroupAccess, auditCommand(g))
 	cli.AddToGroup(root, cli.GroupRepair, idCommand(g), healthCommand(g), verifyCommand(g),

@@ -84,11 +84,11 @@ func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	if o.expireIn != 0 {
 		q.Set("expire-in", o.expireIn.String())
 	}
-	for _, pair := range o.meta {
-		key, value, ok := strings.Cut(pair, "=")
-		if !ok || key == "" {
-			return nil, cli.Usagef("--meta must have the form key=value, not %q", pair)
-		}
+	meta, err := parseMetaFlags(o.meta)
+	if err != nil {
+		return nil, err
+	}
+	for key, value := range meta {
 		q.Set("meta-"+key, value)
 	}
 	var ids []string
