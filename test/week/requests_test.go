@@ -1,13 +1,16 @@
 package week
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/underlay/underlay/test/itest"
 )
 
-// requests are the account's requests to the pinning service.
+// requests are the account's requests to the pinning service, including its uploads.
 type requests struct {
 	*account
 	made map[string]request // by ID
@@ -20,7 +23,9 @@ type request struct {
 
 func newRequests(a *account) feature { return &requests{a, make(map[string]request)} }
 
-func (f *requests) steps() []step { return []step{{3, f.request}, {4, f.removeAny}} }
+func (f *requests) steps() []step {
+	return []step{{3, f.request}, {1, f.upload}, {2, f.uploadByLink}, {6, f.removeAny}}
+}
 
 // request asks for a pin. Each attempt that takes effect is a request of its own.
 func (f *requests) request() {
@@ -29,18 +34,66 @@ func (f *requests) request() {
 		return
 	}
 	name := f.fresh("request")
-	var latest itest.PinList
-	perform(f.caller, change[[]string]{what: "request " + name + " " + file.cid,
-		overQuota: f.exceedsQuota(file),
-		apply:     func(cids []string) []string { return append(slices.Clip(cids), file.cid) },
-		send:      func(p peer) error { return errorOf(p.RequestPin(file.cid, name)) },
-		look: func(p peer) (cids []string, err error) {
-			latest, err = p.PinRequests("name="+name, "limit=1000")
-			for _, r := range latest.Results {
-				cids = append(cids, r.Pin.Cid)
+	f.create(name, file, change[[]string]{what: "request", overQuota: f.exceedsQuota(file),
+		apply: oneMore(file),
+		send:  func(p peer) error { return errorOf(p.RequestPin(file.cid, name)) }})
+}
+
+func oneMore(file *content) func([]string) []string {
+	return func(cids []string) []string { return append(slices.Clip(cids), file.cid) }
+}
+
+// drawChunk returns a file of one block, which has the same CID in an upload as in an add.
+func (f *requests) drawChunk() *content {
+	for {
+		if file := f.draw(); len(file.data) <= chunkSize {
+			return file
+		}
+	}
+}
+
+// upload is like request, but sends the file. A full quota may refuse it before its CID is known.
+func (f *requests) upload() {
+	name, file := f.fresh("upload"), f.drawChunk()
+	f.create(name, file, change[[]string]{what: "upload", overQuota: f.full(), apply: oneMore(file),
+		send: func(p peer) error { return p.UploadRequest(name, file.data) }})
+}
+
+// uploadByLink lets a visitor upload. All attempts together make one request at most.
+func (f *requests) uploadByLink() {
+	name, file := f.fresh("upload"), f.drawChunk()
+	var link string
+	issue := func(p peer) (err error) {
+		link, err = p.UploadLink(`{"expires": "1h"}`)
+		return err
+	}
+	f.insist("upload-link "+name, issue)
+	f.create(name, file, change[[]string]{what: "upload-by-link", overQuota: f.full(),
+		apply: becomes([]string{file.cid}),
+		send: func(p peer) error {
+			_, err := p.UploadByLink(link, name, file.data)
+			switch status := statusOf(err); {
+			case status == http.StatusGone && strings.Contains(err.Error(), "too many uploads"):
+				f.insist("upload-link "+name, issue) // full disks have used up its tries
+			case status != http.StatusTooManyRequests: // 429: an earlier attempt is still running
+				return allow(http.StatusConflict, err)
 			}
-			return cids, err
+			return errors.New(err.Error()) // an error without a status is retried
 		}})
+}
+
+// create performs a change of the CIDs that the requests with a new name have, and records these.
+func (f *requests) create(name string, file *content, ch change[[]string]) {
+	var latest itest.PinList
+	ch.what += " " + name + " " + file.cid
+	ch.look = func(p peer) (cids []string, err error) {
+		latest, err = p.PinRequests("name="+name, "limit=1000")
+		for _, r := range latest.Results {
+			cids = append(cids, r.Pin.Cid)
+		}
+		return cids, err
+	}
+	perform(f.caller, ch)
 	for _, r := range latest.Results {
 		f.made[r.RequestID] = request{name, file}
 		// The content is promised only from this status on.
