@@ -48,7 +48,7 @@ CLIENTS := ^Test(PagesInABrowser|VisitorsInABrowser|SandboxInABrowser|CIDProfile
 # Cluster tests with attacks, or with one fault after another.
 FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|SwappedFolders|DamagedDisk)$$
 FAULTS := $(FAULTS)|^Test(HolderGoesInTheMiddle|LostCopyDoesNotCount|MirrorRenewalKeepsTwoCopies|MachinesThatEnd)$$
-FAULTS := $(FAULTS)|^Test(LastHolderReadsItsCopy|ColdPageForOnePeer|LeaderWithoutItsPlace)$$
+FAULTS := $(FAULTS)|^Test(LastHolderReadsItsCopy|ColdPageForOnePeer|LeaderWithoutItsPlace|UploadLinks)$$
 FAULTS := $(FAULTS)|^TestOneLineForOneFailure$$|^TestLoseEveryMachine$$/^directory
 # Cluster tests with thousands of pins or appends. In BURSTS, nobody has the content of those pins.
 BURSTS := ^Test(ReplacedDiskBeside)?UnavailablePins$$

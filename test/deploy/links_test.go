@@ -121,6 +121,7 @@ func TestPeerPrintsTheLinks(t *testing.T) {
 			printed("publish", mustCommand(t, p, "publish", "--name=list", filepath.Join(m.dir, "links")),
 				gateway+"/ipns/")
 			printed("add", mustCommand(t, p, "add", filepath.Join(m.dir, "links")), gateway+"/ipfs/")
+			printed("upload-link", mustCommand(t, p, "upload-link"), gateway+"/_underlay/upload?")
 			printed("the console", throughBalancer(t, p, rest, "/ui/names/list", ""), gateway+"/ipns/")
 			for who, path := range map[string]string{"link": "/_underlay/share/", "cid": "/ipfs/"} {
 				printed("an upload for "+who, throughBalancer(t, p, rest, "/ui/upload", who), gateway+path)

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strings"
 	"time"
@@ -45,6 +46,7 @@ func fillInventory(s *site) *inventory {
 	e := newInventory(s)
 	e.fillGatewayKeys()
 	e.fillPins()
+	e.fillUploads()
 	e.fillFilesAndKeys()
 	e.fillNames()
 	e.fillBuckets()
@@ -112,6 +114,17 @@ func (inv *inventory) fillPins() {
 	for _, cid := range []string{inv.large, old, leaf, inline, expiring, requested, denied} {
 		inv.addQueries("", "gateway /ipfs/"+cid)
 	}
+}
+
+// fillUploads uploads a visitor's file, which only its request keeps.
+func (inv *inventory) fillUploads() {
+	const meta = `{"owner":"a visitor"}`
+	link, err := inv.as("bob").UploadLink(`{"meta":` + meta + `}`)
+	inv.must(nil, err)
+	made, err := inv.as("anna").UploadByLink(link, "cat.png", newImage(1000))
+	inv.must(nil, err)
+	inv.addQueries("bob", "gateway /ipfs/"+made.Pin.Cid, "psa /pins/"+made.RequestID,
+		"psa /pins?"+anyStatus+"&meta="+url.QueryEscape(meta))
 }
 
 func (inv *inventory) fillFilesAndKeys() {

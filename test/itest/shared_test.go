@@ -131,6 +131,7 @@ func TestRequestsOnASharedCluster(t *testing.T) {
 		{"PinRemoteOfKubo", testPinRemoteOfKubo}, // first
 		{"BadRequests", testBadRequests},
 		{"LimitsOfInputs", testLimitsOfInputs},
+		{"UploadLinkWorksOnce", testUploadLinkWorksOnce},
 		{"APeerIsAddressedThroughTheBalancer", testAPeerIsAddressedThroughTheBalancer}, // last
 	})
 }

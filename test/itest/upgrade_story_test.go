@@ -44,11 +44,15 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	}
 	s.must(nil, s.stores[0].restore(backup, "/missing"))
 	s.checkInherited()
+	s.expectNoLinks(s.stores[0])
 	s.finish(backup)
 	s.expectOldRefused()
 	s.checkKept()
 	s.checkInherited()
 	s.expectNewTokenRestricted(s.stores[0], s.stores[1])
+	link, err := s.stores[0].UploadLink("{}")
+	s.must(nil, err)
+	s.must(s.edge.UploadByLink(link, "cat.png", newImage(100)))
 }
 
 // upgradeAndRollBack upgrades one peer after the other, and then rolls each back. No write may
@@ -152,6 +156,8 @@ func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.backUp(upgraded)
 	s.changeCopies(old)
 	s.expectNoFinish(upgraded, old)
+	s.expectNoLinks(upgraded)
+	s.keepUpload(upgraded)
 }
 
 // expectNoFinish checks that an old member keeps the upgrade from being finished.
