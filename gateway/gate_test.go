@@ -74,9 +74,11 @@ func callers() []caller {
 		{"a stranger", "", nil, true},
 		{"a key", "", []string{gatewayconf.KeyHeader, validKey}, false},
 		{"a key in the query", gatewayconf.KeyParameter + "=" + validKey, nil, false},
+		{"a bearer token", "", []string{"Authorization", "Bearer " + validKey}, false},
+		{"a password", "", []string{"Authorization", basic("app:" + validKey)}, false},
 		{"an origin", "", []string{"Origin", appOrigin}, false},
 		{"an address", "", []string{"X-Forwarded-For", listedAddress}, false},
-		{"an unknown key", "pinataGatewayToken=old", nil, true},
+		{"an unknown key", "pinataGatewayToken=old", []string{"Authorization", basic("ann:old")}, true},
 	}
 }
 

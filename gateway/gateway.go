@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -75,8 +76,8 @@ type Options struct {
 	// Access defines which requests get which content.
 	Access Access
 	Pins   Pins
-	// Key returns the name of a gateway key, if it is valid. It must not block.
-	Key func(secret string) (name string, ok bool)
+	// Key returns the name of the valid gateway key with this SHA-256. It must not block.
+	Key func(hash [sha256.Size]byte) (name string, ok bool)
 	// ForBlocks marks the contexts with which blocks are fetched for visitors.
 	ForBlocks func(context.Context) context.Context
 	// WithoutGateways marks the contexts whose blocks must not be requested from other gateways.

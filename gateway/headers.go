@@ -62,7 +62,7 @@ func headers(configured map[string][]string) step {
 				h.Set("Access-Control-Allow-Methods", "POST, OPTIONS")
 			}
 			if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
-				// No header grants a request extra privileges here.
+				// Only a key grants a request extra privileges, and the page must know it.
 				h.Set("Access-Control-Allow-Headers", h.Get("Access-Control-Allow-Headers")+", "+asked)
 				h.Add("Vary", "Access-Control-Request-Headers")
 			}

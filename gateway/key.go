@@ -1,6 +1,9 @@
 package gateway
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
 	"net/http"
 	"net/url"
 	"strings"
@@ -22,6 +25,38 @@ var keyNames = [...]struct{ header, parameter string }{
 // maxKeysPerName bounds the keys that are looked up for a request: one from the query, and one from
 // the header.
 const maxKeysPerName = 2
+
+// keyHash is the SHA-256 of a key. Unlike a decoded string, it reaches Options.Key without an
+// allocation.
+type keyHash = [sha256.Size]byte
+
+// maxCredentialBytes bounds the text that is read of a credential. Gateway keys are much shorter.
+const maxCredentialBytes = 512
+
+func hashKey(secret string) keyHash {
+	var text [maxCredentialBytes]byte // a conversion would allocate
+	return sha256.Sum256(text[:copy(text[:], secret)])
+}
+
+// hashAuthorization returns the hash of the bearer token or the basic password in an Authorization
+// header. The user name is never a key, because proxies log it.
+func hashAuthorization(header string) (hash keyHash, ok bool) {
+	scheme, credential, _ := strings.Cut(header, " ")
+	credential = strings.TrimLeft(credential, " ")
+	if strings.EqualFold(scheme, "Bearer") {
+		return hashKey(credential), true
+	}
+	if !strings.EqualFold(scheme, "Basic") || len(credential) > maxCredentialBytes {
+		return hash, false
+	}
+	var encoded, login [maxCredentialBytes]byte // Request.BasicAuth would allocate
+	n, err := base64.StdEncoding.Decode(login[:], encoded[:copy(encoded[:], credential)])
+	if err != nil {
+		return hash, false
+	}
+	_, password, ok := bytes.Cut(login[:n], []byte(":"))
+	return sha256.Sum256(password), ok
+}
 
 // takeKey moves the keys in a request's query into its header, so that no later step repeats
 // them. Only a redirect that stays on this gateway gets them back.

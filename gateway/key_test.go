@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"encoding/base64"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,11 @@ import (
 	"github.com/underlay/underlay/test/fuzztest"
 	"github.com/underlay/underlay/test/testkit"
 )
+
+// basic returns the Authorization header for USER:PASSWORD.
+func basic(login string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(login))
+}
 
 func TestVisitors(t *testing.T) {
 	t.Parallel()
@@ -35,7 +41,6 @@ func TestVisitors(t *testing.T) {
 		{"pinataGatewayToken=" + validKey, "x-pinata-gateway-token", "old", true},
 		{"gatewayKey=", "", "", false},
 		{"mygatewayKey=" + validKey, "", "", false},
-		{"", "Authorization", "Bearer " + validKey, false},
 		{"", "Origin", appOrigin, true},
 		{"", "Referer", appOrigin + "/page?a=b", true},
 		{"", "Referer", "https://one.apps.example.org/", true},
@@ -58,6 +63,46 @@ func TestVisitors(t *testing.T) {
 			t.Errorf("%+v: got %s", c, got.Status)
 		}
 	}
+}
+
+// Authorization has a key, or the login for a proxy. Neither costs an allocation.
+func TestAuthorization(t *testing.T) {
+	senders := newVisitors(complete(Options{}))
+	for value, want := range map[string]string{
+		"Bearer " + validKey: "app", "bearer  " + validKey: "app",
+		basic("any:" + validKey): "app", basic(":" + validKey): "app",
+		"BASIC" + basic("any:" + validKey)[len("Basic"):]: "app",
+
+		"": "", "Bearer": "", "Basic": "", validKey: "", "Digest " + validKey: "",
+		"Basic " + validKey: "", basic(validKey): "", basic(validKey + ":"): "",
+		basic("ann:secret"): "", basic("any:"+validKey) + "!": "",
+		"Bearer " + validKey + strings.Repeat("a", 600): "", basic(strings.Repeat("a:", 600)): "",
+	} {
+		r := &http.Request{Header: http.Header{"Authorization": {value}}}
+		var got visitor
+		allocations := testing.AllocsPerRun(10, func() { got = senders.identify(r) })
+		if got.key != want || allocations > 0 {
+			t.Errorf("%.60q: got the key %q with %v allocations, want %q", value, got.key, allocations,
+				want)
+		}
+		r.Header.Set(gatewayconf.KeyHeader, validKey)
+		if senders.identify(r).isStranger() {
+			t.Errorf("%.60q hides the key in another header", value)
+		}
+	}
+}
+
+// A password is read as net/http reads it.
+func FuzzHashAuthorization(f *testing.F) {
+	fuzztest.Add(f, basic("app:a:b"))
+	f.Fuzz(func(t *testing.T, value string) {
+		r := &http.Request{Header: http.Header{"Authorization": {value}}}
+		_, password, isBasic := r.BasicAuth()
+		hash, ok := hashAuthorization(value)
+		if isBasic && len(value) <= maxCredentialBytes && (!ok || hash != hashKey(password)) {
+			t.Errorf("%q does not give the password %q", value, password)
+		}
+	})
 }
 
 // A key in the query shows up only in the redirects that stay on this gateway.
@@ -103,8 +148,19 @@ func TestKeyStaysHere(t *testing.T) {
 		}
 	}
 	g.expect(t, "/ipfs/"+root+"?filename=a?"+key, "403")
+	for _, value := range []string{"Bearer " + validKey, basic("app:" + validKey)} {
+		for address, want := range map[string]string{"/ipfs/" + root + "/missing": "404",
+			"dweb.test/ipfs/" + root + "/f": "301", "site.test/away": "302"} {
+			g.expectWith(t, []string{"Authorization", value}, address, want, "!"+validKey, "!"+value)
+		}
+	}
+	preflight := g.get(t, "OPTIONS", "/ipfs/"+root, "Access-Control-Request-Headers", "authorization")
+	if !strings.HasSuffix(preflight.Header.Get("Access-Control-Allow-Headers"), ", authorization") {
+		t.Errorf("a page may not send Authorization: %v", preflight.Header)
+	}
 	text := string(testkit.ReadFile(t, log.Name()))
-	if strings.Contains(text, validKey) || !strings.Contains(text, "/missing") {
+	if strings.Contains(text, validKey) || strings.Contains(text, basic("app:"+validKey)) ||
+		!strings.Contains(text, "/missing") {
 		t.Errorf("the log must have the failed requests, without their key:\n%s", text)
 	}
 }
@@ -155,7 +211,7 @@ func TestCostOfAccessRules(t *testing.T) {
 	for _, value := range []string{gatewayconf.Everything, gatewayconf.Pins} {
 		g := startGated(t, value, func(o *Options) {
 			o.Access = Access{WithoutKey: value}
-			o.Key = func(string) (string, bool) { t.Error("a key was looked up"); return "", false }
+			o.Key = func(keyHash) (string, bool) { t.Error("a key was looked up"); return "", false }
 		})
 		r := httptest.NewRequest("GET", g.url+"/ipfs/"+g.names.roots["pinned"].String()+"/f", nil)
 		r.Header.Set(gatewayconf.KeyHeader, validKey)

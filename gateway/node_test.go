@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"io"
 	"log/slog"
@@ -122,7 +123,8 @@ func complete(o Options) Options {
 		o.Pins = &pinList{}
 	}
 	if o.Key == nil {
-		o.Key = func(secret string) (string, bool) { return "app", secret == validKey }
+		valid := sha256.Sum256([]byte(validKey))
+		o.Key = func(hash keyHash) (string, bool) { return "app", hash == valid }
 	}
 	if o.Removals == nil {
 		o.Removals = func() uint64 { return 0 }

@@ -34,7 +34,7 @@ func (v visitor) countsAsKey() bool { return v.key != "" || v.listed }
 type visitors struct {
 	Access
 	trust Trust
-	key   func(secret string) (name string, ok bool)
+	key   func(keyHash) (name string, ok bool)
 }
 
 func newVisitors(o Options) *visitors { return &visitors{o.Access, o.Trust, o.Key} }
@@ -54,14 +54,19 @@ func (vs *visitors) identify(r *http.Request) visitor {
 }
 
 // keyOf returns the name of the first valid key of a request, or "". An application may send the
-// key of its former gateway too.
+// key of its former gateway too, and Authorization may have the login for a proxy.
 func (vs *visitors) keyOf(r *http.Request) string {
 	for _, names := range &keyNames {
 		secrets := r.Header[names.header]
 		for _, secret := range secrets[:min(len(secrets), maxKeysPerName)] {
-			if name, ok := vs.key(secret); ok {
+			if name, ok := vs.key(hashKey(secret)); ok {
 				return name
 			}
+		}
+	}
+	if hash, sent := hashAuthorization(r.Header.Get("Authorization")); sent {
+		if name, ok := vs.key(hash); ok {
+			return name
 		}
 	}
 	return ""

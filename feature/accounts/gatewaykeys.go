@@ -54,16 +54,11 @@ func (k gatewayKey) toAPI() api.GatewayKey {
 	return api.GatewayKey{Name: k.Name, Created: k.Created, CreatedBy: k.CreatedBy}
 }
 
-// GatewayKey returns the name of the gateway key with a secret. It reads only memory and never
+// GatewayKey returns the name of the gateway key with a SHA-256. It reads only memory and never
 // blocks. While this peer holds its lease, it knows every acknowledged creation and revocation.
 // Otherwise it uses the last known keys.
-func (g *Guard) GatewayKey(secret string) (name string, ok bool) {
-	var text [len(gatewayKeyPrefix) + 2*gatewayKeyBytes]byte // a conversion would allocate
-	if len(secret) != len(text) {
-		return "", false
-	}
-	copy(text[:], secret)
-	name, ok = g.registry.cached().gatewayNames[sha256.Sum256(text[:])]
+func (g *Guard) GatewayKey(hash [sha256.Size]byte) (name string, ok bool) {
+	name, ok = g.registry.cached().gatewayNames[hash]
 	return name, ok
 }
 
@@ -144,7 +139,7 @@ func (g *Guard) makeGatewayKey(r *http.Request, w api.GatewayKeyRequest) (any, e
 func (g *Guard) revokeGatewayKey(r *http.Request) (any, error) {
 	name, absent := r.PathValue("name"), false
 	if strings.HasPrefix(name, gatewayKeyPrefix) {
-		if named, isSecret := g.GatewayKey(name); isSecret {
+		if named, isSecret := g.GatewayKey(sha256.Sum256([]byte(name))); isSecret {
 			return nil, invalid("that is the key itself; use its name, %s", named)
 		}
 	}

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -39,7 +40,8 @@ func TestGatewayKeyHoldsOnAllPeersUntilItIsRevoked(t *testing.T) {
 		t.Helper()
 		for i, r := range rigs {
 			testkit.Must(t, r.values.Lease().Ensure(t.Context()))
-			if name, ok := r.guard.GatewayKey(secret); name != want || ok != (want != "") {
+			name, ok := r.guard.GatewayKey(sha256.Sum256([]byte(secret)))
+			if name != want || ok != (want != "") {
 				t.Fatalf("peer %d: %q, %t, want %q", i, name, ok, want)
 			}
 		}
@@ -52,7 +54,8 @@ func TestGatewayKeyHoldsOnAllPeersUntilItIsRevoked(t *testing.T) {
 	if url.QueryEscape(first) != first {
 		t.Errorf("the key %q needs escapes in a URL", first)
 	}
-	if n := testing.AllocsPerRun(100, func() { rigs[1].guard.GatewayKey(first) }); n > 0 {
+	hash := sha256.Sum256([]byte(first))
+	if n := testing.AllocsPerRun(100, func() { rigs[1].guard.GatewayKey(hash) }); n > 0 {
 		t.Errorf("a check allocates %v times", n)
 	}
 	list := rigs[1].want(http.StatusOK, "GET", gatewayKeysPath, "", "")

@@ -18,6 +18,10 @@ const (
 	// keepQueryKeys does not keep the response to a key in a header, and ignores the query.
 	keepQueryKeys = keepPrivate + ` proxy_no_cache $http_x_gateway_key;
 		proxy_cache_key $server_port$uri;`
+	// keepBearers keeps only the response to a key in Authorization.
+	keepBearers = keepPrivate + ` proxy_no_cache $http_x_gateway_key $arg_gatewayKey;`
+	// ownLogin uses Authorization for itself.
+	ownLogin = asDocumented + ` proxy_set_header Authorization "Basic YTpi";`
 	// dropQueryKey and dropHeaderKey do not pass a key on.
 	dropQueryKey  = asDocumented + ` if ($arg_gatewayKey) { set $args ""; }`
 	dropHeaderKey = asDocumented + ` proxy_set_header X-Gateway-Key "";`
@@ -49,6 +53,8 @@ func TestCDNCheckOfKeys(t *testing.T) {
 		"without_key: everything": {{asDocumented, "valid", 0, "skipped keys: the host needs no key"}},
 		"without_key: pins": append([]keyCase{
 			{asDocumented, "", 0, "pass one with --key"},
+			{keepBearers, "valid", 1, leak + "a key in the header Authorization"},
+			{ownLogin, "valid", 0, private},
 			{asDocumented + onWebsite, "valid", 0, "skipped keys: the host needs no key"},
 		}, restricted...),
 		"without_key: nothing": append([]keyCase{

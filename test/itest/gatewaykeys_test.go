@@ -51,6 +51,7 @@ func TestGatewayKeys(t *testing.T) {
 	u := s.user(s.Peers[0])
 	key := strings.TrimSpace(u.must("gateway", "key", "create", "-q", "shop"))
 	expect(key, http.StatusOK)
+	s.expectKeyInBaseURL(key)
 	u.says("gateway key create other", "X-Gateway-Key", "gatewayKey=")
 	u.fails("gateway key create shop", "already exists")
 	u.says("gateway key ls", "shop", "other") // without a credential: the API is still open
@@ -75,6 +76,14 @@ func TestGatewayKeys(t *testing.T) {
 	Eventually(t, time.Minute, func() error { return alone.checkGatewayKey(key, http.StatusOK) })
 	s.must(nil, alone.checkGatewayKey(revoked, http.StatusForbidden))
 	s.RestartReady(s.Peers[:2]...)
+}
+
+// expectKeyInBaseURL checks that a program which takes only a gateway's URL can send a key.
+func (s *site) expectKeyInBaseURL(key string) {
+	path, _, _ := strings.Cut(keyedPath(key), "?")
+	resp, err := http.Get(strings.Replace(s.Peers[0].Gateway, "://", "://shop:"+key+"@", 1) + path)
+	s.must(nil, err)
+	s.must(ReadResponse(resp))
 }
 
 // expectOnlyForTheGateway checks that no API takes a gateway key, and that the gateway takes no

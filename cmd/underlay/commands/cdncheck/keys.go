@@ -25,6 +25,7 @@ const (
 	nowhere  keyPlace = ""
 	inHeader keyPlace = "the header " + gatewayconf.KeyHeader
 	inQuery  keyPlace = "the parameter " + gatewayconf.KeyParameter
+	inBearer keyPlace = "the header Authorization"
 )
 
 // put adds a key to a request.
@@ -32,6 +33,8 @@ func (p keyPlace) put(req *http.Request, key string) {
 	switch p {
 	case inHeader:
 		req.Header.Set(gatewayconf.KeyHeader, key)
+	case inBearer:
+		req.Header.Set("Authorization", "Bearer "+key)
 	case inQuery:
 		req.URL.RawQuery = strings.TrimPrefix(
 			req.URL.RawQuery+"&"+gatewayconf.KeyParameter+"="+url.QueryEscape(key), "&")
@@ -52,6 +55,7 @@ func keepKeyOnHost(req *http.Request, via []*http.Request) error {
 	if !strings.HasSuffix("."+to.Hostname(), "."+from.Hostname()) ||
 		from.Scheme == "https" && to.Scheme != "https" {
 		req.Header.Del(gatewayconf.KeyHeader)
+		req.Header.Del("Authorization")
 	}
 	return nil
 }
@@ -73,7 +77,7 @@ func (c *checker) refusedKey() error {
 
 // keys checks that the CDN passes a key on, and keeps no response that only a key has allowed.
 func (c *checker) keys(ctx context.Context) (Finding, error) {
-	places := []keyPlace{inHeader, inQuery}
+	places := []keyPlace{inHeader, inQuery, inBearer}
 	switch r, err := c.getWith(ctx, nowhere, c.newGuarded(), ""); {
 	case err != nil:
 		return Finding{}, err
@@ -101,6 +105,8 @@ func (c *checker) keyIn(ctx context.Context, place keyPlace) (Finding, error) {
 	switch r, err := c.warmCacheWith(ctx, place, path); {
 	case err != nil:
 		return Finding{}, err
+	case r.status != http.StatusOK && place == inBearer: // a proxy may use the header for its login
+		return passed("keys", "")
 	case r.status == http.StatusForbidden && place == inQuery:
 		return failed("keys", sender+" is refused, but the same key works in the header",
 			"Pass the whole query string to the gateway, and keep it in the cache key.")

@@ -20,10 +20,11 @@ func TestKeyFollowsOnlyRedirectsWithinTheHost(t *testing.T) {
 	} {
 		next := httptest.NewRequest(http.MethodGet, to, nil)
 		inHeader.put(next, "secret")
+		inBearer.put(next, "secret")
 		next.Header.Set("Referer", "https://gw.example.org/?gatewayKey=secret")
 		err := keepKeyOnHost(next, []*http.Request{first})
 		if kept := next.Header.Get(gatewayconf.KeyHeader) != ""; err != nil || kept != want ||
-			next.Referer() != "" {
+			next.Referer() != "" || (next.Header.Get("Authorization") != "") != want {
 			t.Errorf("%s gets the header %v: %v", to, next.Header, err)
 		}
 	}
