@@ -37,6 +37,8 @@ func waysToContent() []way {
 		{"a DNSLink's host", "GET", "NAME.linked.test/f", nil, 200},
 		{"a DNSLink's path", "GET", "/ipns/NAME.linked.test/f", nil, 200},
 		{"a website's path of private links", "GET", "NAME.test/_underlay/../f", nil, 307},
+		{"encoded dot segments", "GET", "/ipfs/CID/a%2F..%2Ff", nil, 200},
+		{"encoded dot segments on a domain", "GET", "NAME.test/a%2F..%2Ff", nil, 200},
 		{"a block by its path", "GET", "/ipfs/CID/f?format=raw", nil, 200},
 		{"a block by a name", "GET", "/ipns/NAME?format=raw", nil, 200},
 		{"a CAR", "GET", "/ipfs/CID?format=car", nil, 200},

@@ -109,7 +109,9 @@ func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names 
 		entry.requireKey,        // a closed gateway serves strangers nothing else
 		names.builtinPages(own), // gateway hosts have built-in pages
 		protocolLinks,           // ipfs:// links become paths
+		resolveDotSegments,      // a host that lists its paths sees the one that is served
 		names.locate,            // from here on, all requests have a content path
+		resolveDotSegments,      // the same for denials, now that a website's path has its root
 		o.Policy.Wrap,           // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {

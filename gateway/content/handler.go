@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -149,7 +148,8 @@ func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPat
 	return true
 }
 
-// Serve handles a request whose URL has a content path. Errors are written as by http.Error.
+// Serve handles a request whose URL has a content path without empty or dot segments. Errors are
+// written as by http.Error.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
 	if cr := h.respond(r.Context(), w, r, origin); limits.Stalled(r.Context()) {
 		cr.prefetch(r.URL.Path)
@@ -258,9 +258,6 @@ func (cr *contentRequest) check() (err error) {
 	cr.path, err = path.NewPath(cr.r.URL.Path)
 	if err != nil {
 		return refuse(http.StatusBadRequest, "%w", err)
-	}
-	if slices.Contains(strings.Split(cr.r.URL.Path, "/"), "..") { // it was encoded
-		return refuse(http.StatusBadRequest, "the path %q leaves its directory", cr.r.URL.Path)
 	}
 	cr.subpath = cr.path.Segments()[2:]
 	cr.setPathHeaders(cr.w.Header())
