@@ -2,6 +2,8 @@ package itest
 
 import (
 	"fmt"
+	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -79,13 +81,16 @@ func checkKeyCases(t *testing.T, settings string, cases []keyCase) {
 		"shop/_headers": "/*\n Cache-Control: max-age=0, s-maxage=1\n"})
 	u.must("publish", "shop")
 	key := newGatewayKey(t, c.Peers[0], "check")
-	config, listen := edgeCache(dir), make([]string, len(cases))
+	config, listen := edgeCache(t, dir), make([]string, len(cases))
 	for i, row := range cases {
 		listen[i] = freeAddress(t)
 		config += fmt.Sprintf("server { listen %s; location / { proxy_pass %s; %s } }\n", listen[i],
 			c.Peers[0].Gateway, row.rules)
 	}
 	startNginx(t, dir, listen[len(cases)-1], config)
+	if settings == "without_key: nothing" { // its first case has the documented rules
+		expectKeyedRanges(t, "http://"+listen[0], key)
+	}
 	var results []func() output
 	for i, row := range cases {
 		results = append(results, u.start("cdn", "check", "http://"+listen[i],
@@ -97,6 +102,51 @@ func checkKeyCases(t *testing.T, settings string, cases []keyCase) {
 			strings.Contains(said, key) {
 			t.Errorf("with the key %q and %s\nexit code %d, want %d, %q and no key:\n%s", row.key,
 				row.rules, out.code, row.code, row.want, said)
+		}
+	}
+}
+
+// keyedRangeRule translates the third cache rule of the manual into the variable $keyed_range. That
+// has the header Range if the rule matches, and is empty otherwise.
+func keyedRangeRule(t *testing.T) string {
+	page := string(testkit.ReadFile(t, "../../docs/operate/cloudflare.md"))
+	_, rule, found := strings.Cut(page, `any(http.request.headers["range"][*] ne "") and (`)
+	if !found {
+		t.Fatal("the manual has no cache rule for ranges")
+	}
+	rule, _, _ = strings.Cut(rule, "\n\n")
+	var headers, queries string
+	for _, m := range regexp.MustCompile(`headers\["(.+)"\]`).FindAllStringSubmatch(rule, -1) {
+		headers += "$http_" + strings.ReplaceAll(m[1], "-", "_")
+	}
+	for _, m := range regexp.MustCompile(`query contains "(.+)"`).FindAllStringSubmatch(rule, -1) {
+		queries += "~" + m[1] + " $http_range; "
+	}
+	return `map "` + headers + `" $range_by_header { ~. $http_range; }
+		map $args $keyed_range { ` + queries + `default $range_by_header; }`
+}
+
+// expectKeyedRanges checks that the gateway sends only the range, wherever the request has its key.
+func expectKeyedRanges(t *testing.T, edgeURL, key string) {
+	for _, c := range []struct{ query, header, value string }{
+		{"", "Authorization", "Bearer " + key},
+		{"", "X-Gateway-Key", key},
+		{"", "X-Pinata-Gateway-Token", key},
+		{"", "X-Filebase-Gateway-Token", key},
+		{"?gatewayKey=" + key, "Accept", "*/*"},
+		{"?pinataGatewayToken=" + key, "Accept", "*/*"},
+		{"?filebaseGatewayToken=" + key, "Accept", "*/*"},
+	} {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
+			edgeURL+"/ipfs/"+InlineCID("0123456789")+c.query, nil)
+		testkit.Must(t, err)
+		req.Header.Set("Range", "bytes=2-3")
+		req.Header.Set(c.header, c.value)
+		resp, err := http.DefaultClient.Do(req)
+		testkit.Must(t, err)
+		body, err := ReadResponse(resp)
+		if sent := resp.Header.Get("X-Origin-Status"); sent != "206" || string(body) != "23" {
+			t.Errorf("%+v: the gateway has sent %s, and the visitor gets %q, %v", c, sent, body, err)
 		}
 	}
 }

@@ -18,9 +18,11 @@ import (
 
 // Directives that make nginx act like Cloudflare with certain cache rules.
 const (
-	// asDocumented has the rules of docs/operate/cloudflare.md.
-	asDocumented = `proxy_ignore_headers Vary; proxy_cache_bypass $other_format;
-		proxy_no_cache $other_format $upstream_http_cdn_cache_control;`
+	// asDocumented has the rules of docs/operate/cloudflare.md. Like Cloudflare, nginx fetches the
+	// whole file for a range, unless a rule passes the range on.
+	asDocumented = `proxy_ignore_headers Vary; proxy_cache_bypass $other_format $keyed_range;
+		proxy_no_cache $other_format $keyed_range $upstream_http_cdn_cache_control;
+		proxy_set_header Range $keyed_range;`
 	// keepEverything has an Edge TTL that ignores the origin, and the default Browser Cache TTL.
 	keepEverything = `proxy_ignore_headers Vary Cache-Control; proxy_cache_valid any 1y; expires 4h;`
 	// withoutBypass follows the origin, but ignores Accept and the query.
@@ -38,8 +40,9 @@ type edge struct {
 }
 
 // edgeCache returns the directives that all sets of rules share.
-func edgeCache(dir string) string {
-	return `proxy_cache_path ` + dir + `/cache keys_zone=edge:1m use_temp_path=off;
+func edgeCache(t *testing.T, dir string) string {
+	return keyedRangeRule(t) + `add_header X-Origin-Status $upstream_status always;
+		proxy_cache_path ` + dir + `/cache keys_zone=edge:1m use_temp_path=off;
 		map $http_accept $other_format { ~*application/(vnd\.ip|x-tar) 1; }
 		proxy_cache edge; proxy_cache_key $server_port$request_uri; proxy_hide_header Cache-Tag;`
 }
@@ -47,7 +50,7 @@ func edgeCache(dir string) string {
 // serve starts the cache in front of a gateway. Like Cloudflare, it hides the tags, and rewrites
 // HTML unless the rules are the documented ones.
 func (e *edge) serve(gateway string) {
-	config := edgeCache(e.dir)
+	config := edgeCache(e.t, e.dir)
 	var listen string
 	for _, rules := range []string{asDocumented, keepEverything, withoutBypass, asWebsite} {
 		listen = freeAddress(e.t)
