@@ -11,10 +11,19 @@ type AuditEntry struct {
 	At         time.Time `json:"at"`
 	Account    string    `json:"account,omitempty"`    // who made the change; empty: operator
 	Credential string    `json:"credential,omitempty"` // used by the request
-	From       string    `json:"from,omitempty"`       // address of the client
+	From       string    `json:"from,omitempty"`       // address of the connection
+	Client     string    `json:"client,omitempty"`     // according to the trusted proxy at From
 	Via        string    `json:"via,omitempty"`        // ID of the receiving peer
 	What       string    `json:"what"`                 // the command or route
 	Detail     string    `json:"detail,omitempty"`     // what was changed
+}
+
+// Addresses returns From for display, after the client if a trusted proxy has named one.
+func (e AuditEntry) Addresses() string {
+	if e.Client == "" {
+		return e.From
+	}
+	return e.Client + " via " + e.From
 }
 
 // IsByUser reports whether the credential was a user with a password.

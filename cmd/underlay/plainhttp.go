@@ -9,33 +9,41 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/gateway"
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// This file enforces api.public_http on the private listeners and the S3 listener.
+// This file applies the trusted proxies and api.public_http to the private listeners and the S3
+// listener.
 
-// refusePublicHTTP refuses the requests that api.public_http forbids, before any credential is
-// checked. proxies returns the proxies that the listener trusts.
-func (d *daemon) refusePublicHTTP(proxies func(config.Config) []netip.Prefix,
+// admitClient refuses the requests that api.public_http forbids, before any credential is checked.
+// For the audit log, it records the client that a proxy claims. proxies returns the proxies that
+// the listener trusts.
+func (d *daemon) admitClient(proxies func(config.Config) []netip.Prefix,
 	refuse accounts.Dialect, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c := d.settings.current.Load(); !c.API.PublicHTTP {
-			trust := gateway.Trust{Proxies: proxies(*c), Headers: c.Gateway.TrustedHeaders}
+		c := d.settings.current.Load()
+		if c.API.PublicHTTP && !access.ThroughProxy(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		trust := gateway.Trust{Proxies: proxies(*c), Headers: c.Gateway.TrustedHeaders}
+		if !c.API.PublicHTTP {
 			if err := checkPlainHTTP(r, trust); err != nil {
 				fault.Report(r.Context(), err)
 				refuse(w, r, http.StatusForbidden, err)
 				return
 			}
 		}
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, trust.WithClaim(r))
 	})
 }
 
-// guardPlainHTTP is refusePublicHTTP for a private listener. Health checks pass, because they need
-// no credential.
+// guardPlainHTTP is admitClient for a private listener. Health checks pass, because they need no
+// credential.
 func (d *daemon) guardPlainHTTP(refuse accounts.Dialect, next http.Handler) http.Handler {
 	proxies := func(c config.Config) []netip.Prefix { return c.Gateway.Proxies() }
-	guarded := d.refusePublicHTTP(proxies, refuse, next)
+	guarded := d.admitClient(proxies, refuse, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/health", "/healthz", "/readyz":

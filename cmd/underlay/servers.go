@@ -111,7 +111,7 @@ func (d *daemon) onceOpen(next *http.Handler, refuse refuseFunc) http.Handler {
 // s3Listener answers health checks, and passes other requests to *next once the peer knows the
 // credentials and denials.
 func (d *daemon) s3Listener(next *http.Handler) http.Handler {
-	admitting := d.refusePublicHTTP(config.Config.S3Proxies, s3.Refuse,
+	admitting := d.admitClient(config.Config.S3Proxies, s3.Refuse,
 		d.admit(peerstate.Rules, next, s3.Unavailable))
 	checked := httpserver.Health(func() error {
 		if s := d.state.Now(); s.Refuses(peerstate.Rules) {

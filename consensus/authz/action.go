@@ -28,9 +28,22 @@ type Action struct {
 // Source is the origin of a request.
 type Source struct {
 	Credential string `json:"Credential"` // the credential that the request has presented
-	From       string `json:"From"`       // address of the client
+	From       string `json:"From"`       // address of the sender; see JoinFrom
 	// Via is the peer that received the request; empty: the committing peer.
 	Via peer.ID `json:"Via"`
+}
+
+// fromSeparator separates a proxy from its client in Source.From.
+const fromSeparator = " for "
+
+// JoinFrom returns the Source.From of a request that a trusted proxy has forwarded for a client.
+// Both addresses share that field, so that peers of every release pass on and store both.
+func JoinFrom(proxy, client string) string { return proxy + fromSeparator + client }
+
+// SplitFrom is the inverse of JoinFrom. client is empty for a single address.
+func SplitFrom(from string) (sender, client string) {
+	sender, client, _ = strings.Cut(from, fromSeparator)
+	return sender, client
 }
 
 // Encode serializes the source for log entries and for calls between members.

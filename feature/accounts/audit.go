@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -29,6 +30,10 @@ func (g *Guard) callerContext(r *http.Request, who Identity, row access.Row) con
 
 // SourceOf returns the origin of a request that this peer has received, for the audit log.
 func SourceOf(r *http.Request, credential string) authz.Source {
+	if claim, ok := forwarded.ClaimOf(r); ok {
+		from := authz.JoinFrom(claim.Proxy.String(), claim.Client.String())
+		return authz.Source{Credential: credential, From: from}
+	}
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
 		host = r.RemoteAddr

@@ -188,12 +188,13 @@ func TestAdminPages(t *testing.T) {
 		"GET /moves": `[{"id": "m", "state": "done", "warnings": ["another name"]}]`,
 	}})
 	f.audit = []api.AuditEntry{{At: noon().Add(-time.Hour), What: "first", Credential: "token 7"},
-		{At: noon().Add(-time.Minute), What: "x", Detail: "second", Account: "ada", Via: "p"}}
+		{At: noon().Add(-time.Minute), What: "x", Detail: "second", Account: "ada", Via: "p",
+			From: "::1", Client: "::2"}}
 	c := newConsole(t, f)
 	for path, want := range map[string]string{
 		"":          "bob can publish, add and remove content user, created 1h ago, expires in 2h",
 		"/accounts": "ada ID: user ada. No user or token 4 of 10 pins",
-		"/audit":    "second ada , through peer1 1m ago first token 7 (cluster) 1h ago",
+		"/audit":    "second ada , from ::2 via ::1, through peer1 1m ago first token 7 (cluster) 1h ago",
 		"/moves":    "Warning: another name",
 		"/usage":    "ada ID: user a 3 at least 7 B 1 2 B bob 1 unknown 1 0 B",
 	} {

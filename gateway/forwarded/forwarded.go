@@ -96,13 +96,14 @@ func (m middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set(Proto, "https")
 	}
 	if taken != nil {
-		m.apply(r, taken)
+		r = m.apply(r, taken)
 	}
 	m.next.ServeHTTP(w, r)
 }
 
-// apply applies the forwarding headers of a request as far as they are trusted.
-func (m middleware) apply(r *http.Request, taken http.Header) {
+// apply applies the forwarding headers of a request as far as they are trusted. Only a POST gets a
+// Claim, because reads are not audited and must not pay for it.
+func (m middleware) apply(r *http.Request, taken http.Header) *http.Request {
 	sender := m.Client(r)
 	if !sender.Proxy {
 		if taken[Proto] != nil || taken[Host] != nil || taken[Standard] != nil {
@@ -111,7 +112,7 @@ func (m middleware) apply(r *http.Request, taken http.Header) {
 					"gateway.trusted_proxies", "sender", sender.Addr)
 			})
 		}
-		return
+		return r
 	}
 	sent := m.read(taken)
 	for _, h := range [][2]string{{Host, sent.host}, {Proto, sent.proto}} {
@@ -124,7 +125,12 @@ func (m middleware) apply(r *http.Request, taken http.Header) {
 			})
 		}
 	}
-	r.RemoteAddr = netip.AddrPortFrom(m.origin(sender.Addr, sent.hops), 0).String()
+	claim := Claim{Proxy: sender.Addr, Client: m.origin(sender.Addr, sent.hops)}
+	r.RemoteAddr = netip.AddrPortFrom(claim.Client, 0).String()
+	if r.Method != http.MethodPost {
+		return r
+	}
+	return claim.attach(r)
 }
 
 // stripHeaders removes and returns the forwarding headers, including those that other proxies use

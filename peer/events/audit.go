@@ -90,9 +90,10 @@ func (l *AuditLog) storedEntries(ctx context.Context, q api.AuditQuery) ([]api.A
 		if q.NoPins && isFrequent(id) {
 			return
 		}
+		from, client := authz.SplitFrom(r.From)
 		entries = append(entries, api.AuditEntry{ID: fmt.Sprintf(idFormat+"-%s", revision, 0, id),
-			At: r.At, Account: r.Account, Credential: r.Credential, From: r.From, Via: r.Via,
-			What: r.What, Detail: r.Detail})
+			At: r.At, Account: r.Account, Credential: r.Credential, From: from, Client: client,
+			Via: r.Via, What: r.What, Detail: r.Detail})
 	}
 	readable, err := l.table.Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
 		add(u.ID, u.Revision, consensus.AuditRecord{What: "unreadable entry: " + u.Err.Error()})
@@ -141,9 +142,10 @@ func entryOf(e pinset.Event) api.AuditEntry {
 		what = "unpin "
 	}
 	s := authz.DecodeSource(e.Source)
+	from, client := authz.SplitFrom(s.From)
 	return api.AuditEntry{ID: fmt.Sprintf(idFormat, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
-		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String(),
-		Detail: e.Detail}
+		Credential: s.Credential, From: from, Client: client, Via: s.Via.String(),
+		What: what + e.Cid.String(), Detail: e.Detail}
 }
 
 // unpins reports whether an event ends the claims of an account, even if others keep the pin. It

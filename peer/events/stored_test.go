@@ -15,16 +15,16 @@ import (
 // The bytes are those that earlier releases read and write.
 func TestStoredAuditEntry(t *testing.T) {
 	const form = `{"version":1,"at":"%s","account":"user ann","credential":"token 5f0c",` +
-		`"from":"10.0.0.7","via":"%s","what":"POST /deny","detail":"deny x"}`
+		`"from":"10.0.0.7 for 192.0.2.1","via":"%s","what":"POST /deny","detail":"deny x"}`
 	p := peertest.Start(t, nil)
 	state, ctx := p.Replicated(), authz.AsOperator(t.Context())
 	want := api.AuditEntry{At: time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC), Account: "user ann",
 		Credential: "token 5f0c", From: "10.0.0.7", Via: p.ID().String(), What: "POST /deny",
-		Detail: "deny x"}
+		Client: "192.0.2.1", Detail: "deny x"}
 
 	old := fmt.Appendf(nil, form, "2026-01-02T03:04:05.006Z", want.Via)
-	request := authz.WithAction(authz.WithActor(ctx, want.Account), &authz.Action{
-		Source: authz.Source{Credential: want.Credential, From: want.From}, What: want.What})
+	request := authz.WithAction(authz.WithActor(ctx, want.Account), &authz.Action{What: want.What,
+		Source: authz.Source{Credential: want.Credential, From: authz.JoinFrom(want.From, want.Client)}})
 	authz.Describe(request, "deny x")
 	if _, err := state.Commit(request, consensus.CommitOptions{},
 		pinset.SetValueOp("audit/0000000000000001-A", old)); err != nil {

@@ -21,10 +21,11 @@ type auditCase struct {
 }
 
 // Ann owns the resources. She, an administrator, Bob and a stranger change them through a follower,
-// with every API. Each new entry must name the one who has sent the request.
+// with every API. Each new entry must name the one who has sent the request. Bob and the
+// administrator are behind a trusted proxy.
 func TestAuditNamesTheActor(t *testing.T) {
 	t.Parallel()
-	c := startWithAdmin(t, "", "--peers", "2")
+	c := startWithAdmin(t, "gateway: {trusted_proxies: [127.0.0.1]}\n", "--peers", "2")
 	follower := c.Others(c.Leader())[0]
 	s := auditScene{
 		Cluster: c,
@@ -34,6 +35,8 @@ func TestAuditNamesTheActor(t *testing.T) {
 		ci:      newActor(t, follower, "ann", `"publish:site"`),
 		nobody:  &actor{Peer: follower, account: "anybody"},
 	}
+	s.bob.putBehindProxy("198.51.100.7")
+	s.root.putBehindProxy("2001:db8::7")
 	for _, group := range []struct {
 		name  string
 		deeds func(*testing.T) []auditCase
@@ -85,7 +88,7 @@ func (s auditScene) expect(t *testing.T, d auditCase) {
 	entries := s.entriesAfter(t, before[len(before)-1].ID, len(before))
 	for _, e := range entries {
 		if d.logged == "" || e.Account != d.by.account || e.Credential != credential ||
-			e.From != "127.0.0.1" || e.Via != d.by.ID {
+			e.From != "127.0.0.1" || e.Client != d.by.client || e.Via != d.by.ID {
 			t.Errorf("%s by %s with %s is logged as %+v", d.request, d.by.account, credential, e)
 		}
 	}
@@ -257,7 +260,7 @@ func (s auditScene) expectAdoption(t *testing.T) {
 	content := InlineCID("adopted")
 	s.expect(t, auditCase{s.root, fmt.Sprintf(`rest POST /moves {"list": %q}`, content), "start the move"})
 	want := api.AuditEntry{Account: s.root.account, Credential: "token " + s.root.tokenID,
-		From: "127.0.0.1", Via: s.root.ID, What: "pin " + content}
+		From: "127.0.0.1", Client: s.root.client, Via: s.root.ID, What: "pin " + content}
 	Eventually(t, time.Minute, func() error {
 		entries := s.entriesAfter(t, "", 0)
 		last := entries[len(entries)-1]

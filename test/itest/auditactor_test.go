@@ -25,6 +25,32 @@ type actor struct {
 	*Peer
 	account, tokenID string
 	key              api.S3Key
+	client           string // the address that a proxy claims for it; may be empty
+}
+
+// putBehindProxy makes all requests look as if a proxy had forwarded them for a client.
+func (a *actor) putBehindProxy(client string) {
+	a.client, a.http.Transport = client, proxyTransport{a.http.Transport, client}
+}
+
+// proxyTransport names a client in each request, unless the address is empty.
+type proxyTransport struct {
+	http.RoundTripper
+	client string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (p proxyTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if p.client != "" {
+		req = req.Clone(req.Context())
+		req.Header.Set("X-Forwarded-For", p.client)
+	}
+	return p.RoundTripper.RoundTrip(req)
+}
+
+// withoutToken returns a client that adds no token.
+func (a *actor) withoutToken() *http.Client {
+	return &http.Client{Transport: proxyTransport{http.DefaultTransport, a.client}}
 }
 
 func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
@@ -101,7 +127,7 @@ func (a *actor) sendS3(ctx context.Context, method, path, body string) error {
 	sum := md5.Sum([]byte(body))
 	req.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(sum[:]))
 	if a.key.ID == "" {
-		return sendAsIs(req)
+		return sendAsIs(a.withoutToken(), req)
 	}
 	const unsigned = "UNSIGNED-PAYLOAD"
 	req.Header.Set("X-Amz-Content-Sha256", unsigned)
@@ -110,12 +136,12 @@ func (a *actor) sendS3(ctx context.Context, method, path, body string) error {
 	if err != nil {
 		return err
 	}
-	return sendAsIs(req)
+	return sendAsIs(a.withoutToken(), req)
 }
 
 // sendAsIs sends a request without adding a token.
-func sendAsIs(req *http.Request) error {
-	resp, err := http.DefaultClient.Do(req)
+func sendAsIs(client *http.Client, req *http.Request) error {
+	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}
@@ -133,7 +159,7 @@ func (a *actor) putPresigned(ctx context.Context, bucket, key string) error {
 	if err != nil {
 		return err
 	}
-	return sendAsIs(req)
+	return sendAsIs(a.withoutToken(), req)
 }
 
 func (a *actor) postForm(ctx context.Context, bucket, key string) error {
@@ -155,11 +181,14 @@ func (a *actor) postForm(ctx context.Context, bucket, key string) error {
 		return err
 	}
 	req.Header.Set("Content-Type", form.FormDataContentType())
-	return sendAsIs(req)
+	return sendAsIs(a.withoutToken(), req)
 }
 
 func (a *actor) putInParts(ctx context.Context, bucket, key string) error {
-	return putMultipart(ctx, s3Client(a.S3, a.key), bucket, key)
+	client := s3.New(s3Client(a.S3, a.key).Options(), func(o *s3.Options) {
+		o.HTTPClient = a.withoutToken()
+	})
+	return putMultipart(ctx, client, bucket, key)
 }
 
 // putMultipart uploads an object in one part, with its key as its content.

@@ -96,7 +96,7 @@ func (r spillRig) addStream(content []byte) (string, error) {
 	}
 	req.Header.Set("Content-Type", contentType)
 	req.Header.Set("Expect", "100-continue")
-	return r.cidOf(content, ""), sendAsIs(req)
+	return r.cidOf(content, ""), sendAsIs(http.DefaultClient, req)
 }
 
 // addSharded adds a folder with so many long names that it takes several blocks.

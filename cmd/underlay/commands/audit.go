@@ -34,7 +34,7 @@ func auditCommand(g *cli.Globals) *cobra.Command {
 		s.BeginTable("WHEN", "BY", "FROM", "CHANGE")
 		for _, e := range entries {
 			s.Row(e, e.ID, human.Ago(e.At, time.Now()),
-				cli.AccountCell(accounts, cmp.Or(e.Account, e.Credential)), e.From,
+				cli.AccountCell(accounts, cmp.Or(e.Account, e.Credential)), e.Addresses(),
 				cli.WithPerson(cmp.Or(e.Detail, e.What), e.Author(accounts), accounts.Of(e.Account)))
 		}
 		return nil

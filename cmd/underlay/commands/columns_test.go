@@ -27,7 +27,7 @@ func TestColumnsForScripts(t *testing.T) {
 		"/names/shop": name,
 		"/history/names": `[{` + at + `,"did":"removed","title":"a","cid":"x"},` +
 			`{` + at + `,"did":"removed","title":"b","cid":"y",` + anna + `}]`,
-		"/audit": `{` + at + `,"account":"cluster","from":"::1","what":"a"}` + "\n" +
+		"/audit": `{` + at + `,"account":"cluster","from":"::1","client":"::2","what":"a"}` + "\n" +
 			`{` + at + `,"account":"account 1","credential":"user anna","from":"::1","what":"b"}` + "\n",
 		"/access/usage": `[{"id":"a","name":"ann","pins":3,"bytes":7,"unmeasured":1,"file_bytes":2},` +
 			`{"id":"b","name":"bob","pins":1,"unmeasured":1,"files_unmeasured":true}]`,
@@ -40,7 +40,7 @@ func TestColumnsForScripts(t *testing.T) {
 		"names history --versions shop": {"old 1h ago cluster",
 			"new 1h ago marketing current published by anna; put live by the operator 1h ago"},
 		"names history": {"1h ago cluster removed a x", "1h ago marketing removed b (by anna) y"},
-		"audit":         {"1h ago cluster ::1 a", "1h ago marketing ::1 b (by anna)"},
+		"audit":         {"1h ago cluster ::2 via ::1 a", "1h ago marketing ::1 b (by anna)"},
 		"account ls":    {"cluster cluster - - none"},
 		"account usage": {"ann a 3 1 at least 7 B 2 B", "bob b 1 1 unknown unknown"},
 		"deny ls":       {"/ipns/a default 1h ago cluster spam"},
