@@ -67,6 +67,8 @@ type Server struct {
 	grace    time.Duration
 	log      *slog.Logger
 
+	announced atomic.Bool // see noteAnnouncement
+
 	base           context.Context // parent of all requests; ends after their connections
 	cancelRequests context.CancelFunc
 	closing        context.Context // ends with Close
@@ -147,6 +149,7 @@ func (s *Server) onConnection(next http.Handler) http.Handler {
 			c.slot.addHandlers(1)
 			defer c.slot.addHandlers(-1)
 		}
+		s.noteAnnouncement(r)
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
 		}
@@ -190,6 +193,7 @@ func (s *Server) Serve(ctx context.Context) error {
 func (s *Server) drain(accepting <-chan struct{}) {
 	ctx, cancel := context.WithTimeout(s.closing, s.grace)
 	defer cancel()
+	s.awaitAnnounced(ctx)
 	began := time.Now()
 	s.draining.Store(true)
 	if err := s.listener.end(); err != nil && !errors.Is(err, net.ErrClosed) {
