@@ -50,6 +50,7 @@ FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsC
 FAULTS := $(FAULTS)|^Test(HolderGoesInTheMiddle|LostCopyDoesNotCount|MirrorRenewalKeepsTwoCopies|MachinesThatEnd)$$
 FAULTS := $(FAULTS)|^Test(LastHolderReadsItsCopy|ColdPageForOnePeer|LeaderWithoutItsPlace|UploadLinks)$$
 FAULTS := $(FAULTS)|^TestOneLineForOneFailure$$|^TestLoseEveryMachine$$/^directory
+FAULTS := $(FAULTS)|^TestNginx(ThroughRestarts|WithAnUnpluggedHost)$$
 # Cluster tests with thousands of pins or appends. In BURSTS, nobody has the content of those pins.
 BURSTS := ^Test(ReplacedDiskBeside)?UnavailablePins$$
 LARGE := $(BURSTS)|^Test(CollectionDuringRestore|SmallJobsDoNotGrowWithThePins|AppendsToALongLog)$$

@@ -25,6 +25,7 @@ contents:
   # rpm would give the data directory to root at each upgrade, under the running peer. postinstall.sh creates it there.
   - {dst: /var/lib/underlay, type: dir, file_info: {mode: 0750}, packager: deb}
   - {src: deploy/monitoring/*, dst: /usr/share/underlay/monitoring/}
+  - {src: deploy/nginx/underlay.conf, dst: /usr/share/underlay/nginx/underlay.conf, file_info: {mode: 0644}}
   - {src: 'docs/**.md', dst: /usr/share/doc/underlay}
   - {src: bin/papers/underlay.1, dst: /usr/share/man/man1/underlay.1}
   - {src: bin/papers/underlay.bash, dst: /usr/share/bash-completion/completions/underlay}

@@ -22,6 +22,7 @@ func nearest() map[string]string {
 		"cmd/underlay":       "itest/cli* itest/shared itest/reload",
 		"consensus":          "itest/forming itest/majority itest/states",
 		"deploy":             "deploy/*",
+		"deploy/nginx":       "itest/nginx",
 		"feature/accounts":   "itest/access itest/accounts itest/audit itest/shared_cred* itest/tenants",
 		"feature/backups":    "itest/backup itest/disaster",
 		"feature/console":    "uitest/page uitest/manage",

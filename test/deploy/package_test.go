@@ -37,7 +37,7 @@ func contents(t *testing.T, kind string) []string {
 		"/usr/lib/systemd/system/underlay-backup.service",
 		"/usr/lib/systemd/system/underlay-backup.timer", "/usr/lib/systemd/system/underlay.service",
 		"/usr/lib/underlay/aws-boot", "/usr/lib/underlay/aws-report", "/usr/lib/underlay/aws-volume",
-		"/usr/share/doc/underlay/CHANGELOG.md",
+		"/usr/share/doc/underlay/CHANGELOG.md", "/usr/share/underlay/nginx/underlay.conf",
 		"/usr/share/doc/underlay/LICENSE-APACHE", "/usr/share/doc/underlay/LICENSE-MIT",
 		"/usr/share/man/man1/underlay.1", "/usr/share/bash-completion/completions/underlay",
 		"/usr/share/fish/vendor_completions.d/underlay.fish",

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,24 +17,10 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// manualNginxLines returns the directives that the manual gives for a load balancer.
-func manualNginxLines(t testing.TB) string {
-	t.Helper()
-	const page, heading = "docs/operate/install.md", "\n## Behind a load balancer\n"
-	raw := testkit.ReadFile(t, filepath.Join(root(), page))
-	_, section, _ := strings.Cut(string(raw), heading)
-	section, _, _ = strings.Cut(section, "\n## ")
-	lines := regexp.MustCompile(`(?m)^    \w+ .*;$`).FindAllString(section, -1)
-	if len(lines) == 0 {
-		t.Fatalf("%s has no lines for nginx below %q", page, heading)
-	}
-	return strings.Join(lines, "\n")
-}
-
 // balancerConfig returns the configuration of an nginx that listens at an address and sends each
-// request to the next server. lines are the directives of its server block. Like the load balancers
-// of clouds it keeps connections, and drops trailers.
-func balancerConfig(lines, listen string, urls []string) string {
+// request to the next server, which need not be a peer. Like the load balancers of clouds it keeps
+// connections, drops trailers, and retries nothing.
+func balancerConfig(listen string, urls []string) string {
 	var servers strings.Builder
 	for _, url := range urls {
 		fmt.Fprintf(&servers, "server %s max_fails=0;\n", strings.TrimPrefix(url, "http://"))
@@ -45,24 +30,32 @@ func balancerConfig(lines, listen string, urls []string) string {
 }
 server {
 	listen ` + listen + `;
-	` + lines + `
+	client_max_body_size 0;
+	proxy_http_version 1.1;
+	proxy_set_header Host $http_host;
+	proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
 	proxy_set_header Connection "";
+	proxy_request_buffering off;
+	proxy_buffering off;
+	proxy_read_timeout 1h;
+	proxy_next_upstream off;
 	location / { proxy_pass http://peers; }
 }
 `
 }
 
-// Balance starts a load balancer in front of all peers until the test ends. It sends requests to
-// the peers in turn, and is used like a peer. Without nginx the test is skipped, except in CI.
+// Balance starts nginx with deploy/nginx/underlay.conf in front of all peers until the test ends.
+// It sends requests to the ready peers in turn, and is used like a peer. Without nginx the test is
+// skipped, except in CI.
 func (c *Cluster) Balance() *Peer {
 	c.t.Helper()
-	var apis, gateways, psas []string
+	var services []string // the file has no port for the pinning service's own listener
 	for _, p := range c.Peers {
-		apis, gateways, psas = append(apis, p.API), append(gateways, p.Gateway), append(psas, p.PSA)
+		services = append(services, p.PSA)
 	}
-	api := StartBalancer(c.t, apis)
-	return &Peer{Name: "the balancer", API: api, REST: api, Gateway: StartBalancer(c.t, gateways),
-		PSA: StartBalancer(c.t, psas), http: newClient()}
+	front := nginxBefore(c.t, c.Peers...)
+	front.Name, front.PSA = "the balancer", StartBalancer(c.t, services)
+	return front
 }
 
 // StartBalancer starts a load balancer in front of the servers at the URLs until the test ends, and
@@ -70,7 +63,7 @@ func (c *Cluster) Balance() *Peer {
 func StartBalancer(t testing.TB, urls []string) string {
 	t.Helper()
 	listen := freeAddress(t)
-	startNginx(t, t.TempDir(), listen, balancerConfig(manualNginxLines(t), listen, urls))
+	startNginx(t, t.TempDir(), listen, balancerConfig(listen, urls))
 	return "http://" + listen
 }
 
@@ -81,7 +74,6 @@ type checkedBalancer struct {
 
 	t       testing.TB
 	dir     string // nginx's directory
-	lines   string // for balancerConfig
 	pid     int
 	servers []string // URLs
 	check   string   // path
@@ -93,8 +85,7 @@ func startChecked(t testing.TB, urls []string, path string, every time.Duration)
 	t.Helper()
 	listen := freeAddress(t)
 	b := &checkedBalancer{URL: "http://" + listen, t: t, dir: t.TempDir(), servers: urls, check: path}
-	b.lines = manualNginxLines(t)
-	b.pid = startNginx(t, b.dir, listen, balancerConfig(b.lines, listen, urls))
+	b.pid = startNginx(t, b.dir, listen, balancerConfig(listen, urls))
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
@@ -124,7 +115,7 @@ func (b *checkedBalancer) watch(ctx context.Context, listen string, every time.D
 		}
 		if len(ready) > 0 && !slices.Equal(ready, known) && ctx.Err() == nil {
 			known = ready
-			err := writeNginxConfig(b.dir, balancerConfig(b.lines, listen, ready))
+			err := writeNginxConfig(b.dir, balancerConfig(listen, ready))
 			if err == nil {
 				err = syscall.Kill(b.pid, syscall.SIGHUP)
 			}
@@ -156,6 +147,12 @@ func isReady(ctx context.Context, client *http.Client, url string) bool {
 // ID. config is the content of its http block. Without nginx the test is skipped, except in CI.
 func startNginx(t testing.TB, dir, listen, config string) (pid int) {
 	t.Helper()
+	return nginxHost{}.start(t, dir, listen, config)
+}
+
+// start is startNginx on the host.
+func (h nginxHost) start(t testing.TB, dir, listen, config string) (pid int) {
+	t.Helper()
 	nginx := testkit.Program(t, "nginx", "nginx-light")
 	if err := writeNginxConfig(dir, config); err != nil {
 		t.Fatal(err)
@@ -165,8 +162,9 @@ func startNginx(t testing.TB, dir, listen, config string) (pid int) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	cmd := exec.Command(nginx, "-e", filepath.Join(dir, "error.log"), "-p", dir, "-c",
-		filepath.Join(dir, "nginx.conf"))
+	words := append(slices.Clone(h.enter), nginx, "-e", filepath.Join(dir, "error.log"), "-p", dir,
+		"-c", filepath.Join(dir, "nginx.conf"))
+	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -175,14 +173,17 @@ func startNginx(t testing.TB, dir, listen, config string) (pid int) {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // fails if it has ended
 		_ = cmd.Wait()
 		if t.Failed() {
-			for _, name := range []string{"output.log", "error.log"} {
+			for _, name := range []string{"output.log", "error.log", "underlay.log"} {
 				raw, _ := os.ReadFile(filepath.Join(dir, name))
-				t.Logf("nginx %s:\n%s", name, raw)
+				t.Logf("nginx %s:\n%s", name, raw[max(0, len(raw)-6000):])
 			}
 		}
 	})
+	if h.dial == nil {
+		h.dial = new(net.Dialer).DialContext
+	}
 	Eventually(t, 10*time.Second, func() error {
-		conn, err := net.Dial("tcp", listen)
+		conn, err := h.dial(t.Context(), "tcp", listen)
 		if err != nil {
 			return err
 		}

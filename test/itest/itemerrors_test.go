@@ -75,8 +75,8 @@ type itemOutcome struct {
 func testItemErrors(t *testing.T, c *Cluster, packages string) {
 	p := c.Leader()
 	other, last := c.Others(p)[0], c.Others(p)[1]
-	ways := []clientRoute{{name: "nginx", api: StartBalancer(t, []string{p.API})},
-		{name: "nginx and forwarded", api: StartBalancer(t, []string{other.API}), peer: p.ID},
+	ways := []clientRoute{{name: "nginx", api: nginxBefore(t, p).API},
+		{name: "nginx and forwarded", api: nginxBefore(t, other).API, peer: p.ID},
 		{name: "the endpoint", api: c.Endpoint.API, peer: p.ID}}
 	pinned := p.mustAdd(t, []byte("pinned"), "cid-version=1")
 	unfetchable := p.REST + "/pins/QmY7Yh4UquoXHLPFo2XbhXkhBvFoPwmQUSa92pxnxjQuPU"

@@ -98,15 +98,15 @@ func waysTo(t *testing.T, p, other *Peer) []clientRoute {
 			origin)
 		return "http://" + listen
 	}
-	manual := manualNginxLines(t)
+	shipped, forwarding := nginxBefore(t, p), nginxBefore(t, other)
 	const onlyHost = "proxy_http_version 1.1; proxy_set_header Host $http_host;"
 	const plain = "proxy_http_version 1.0;" // the default of most versions
 	ways := []clientRoute{
 		{"direct", p.API, p.Gateway, "", true},
 		{"direct by name", strings.Replace(p.API, "127.0.0.1", "localhost", 1), p.Gateway, "", true},
 		{"direct and forwarded", other.API, other.Gateway, p.ID, true},
-		{"the manual's nginx", nginx(manual, p.API), nginx(manual, p.Gateway), "", false},
-		{"the manual's nginx and forwarded", nginx(manual, other.API), other.Gateway, p.ID, false},
+		{"the shipped nginx", shipped.API, shipped.Gateway, "", false},
+		{"the shipped nginx and forwarded", forwarding.API, other.Gateway, p.ID, false},
 		{"nginx with only Host", nginx(onlyHost, p.API), nginx(onlyHost, p.Gateway), "", false},
 		{"plain nginx", nginx(plain, p.API), nginx(plain, p.Gateway), "", false},
 		{"plain nginx and forwarded", nginx(plain, other.API), other.Gateway, p.ID, false},
@@ -132,7 +132,7 @@ func testLateFailures(t *testing.T, c *Cluster) {
 		asking.Wait()
 	}
 	for _, w := range ways {
-		if w.name == "direct" || w.name == "the manual's nginx" || w.name == "the endpoint" {
+		if w.name == "direct" || w.name == "the shipped nginx" || w.name == "the endpoint" {
 			expectProgramsToFail(t, c, w, names["CUT"])
 		}
 	}
