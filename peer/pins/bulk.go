@@ -86,7 +86,7 @@ func (p *Pinset) prepareChange(ctx context.Context, change Change) (pinset.Op, e
 func (p *Pinset) commitChange(ctx context.Context, change Change) error {
 	c := change.Pin.Cid
 	if change.Removes() {
-		_, err := p.Unpin(ctx, c)
+		_, _, err := p.removeClaim(ctx, c)
 		return err
 	}
 	_, err := p.commitClaim(ctx, Write{}, c, p.decisionFor(ctx, change))

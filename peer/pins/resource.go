@@ -38,6 +38,14 @@ type Resource interface {
 	HandOver(ctx context.Context, from string, to authz.Owner) (int, error)
 }
 
+// UseFinder is a refusal of Resource.Needs that can name the records with the content. That search
+// may be long, so only the unpin of a single CID runs it.
+type UseFinder interface {
+	error
+	// FindUses returns the same refusal, with those records.
+	FindUses(ctx context.Context) error
+}
+
 // OldDataRepairer is a Resource whose records an earlier release may have left inconsistent.
 type OldDataRepairer interface {
 	// RepairOldData runs before an upgrade is finished, perhaps on several peers at once. Its commits

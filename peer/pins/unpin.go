@@ -10,6 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
@@ -76,8 +77,18 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 		fmt.Errorf("%s is pinned for somebody else; %w", e.Cid, authz.ErrNeedsAllOwners))
 }
 
-// endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
+// endClaim is removeClaim with a refusal that names the records that need the content.
 func (p *Pinset) endClaim(ctx context.Context,
+	c clusterapi.Cid) (pin clusterapi.Pin, index uint64, err error) {
+	pin, index, err = p.removeClaim(ctx, c)
+	if refusal, ok := errors.AsType[UseFinder](err); ok {
+		err = refusal.FindUses(consensus.WithStale(authz.AsOperator(ctx)))
+	}
+	return pin, index, err
+}
+
+// removeClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
+func (p *Pinset) removeClaim(ctx context.Context,
 	c clusterapi.Cid) (pin clusterapi.Pin, index uint64, err error) {
 	done, err := p.updateEntry(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		pin = p.visiblePin(ctx, e)

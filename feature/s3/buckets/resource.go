@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/underlay/underlay/consensus/authz"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -108,22 +105,6 @@ func (b *Bucket) rootsBetween(ctx context.Context, from, to string, f func(pins.
 		}
 	}
 	return nil
-}
-
-// Needs implements pins.Resource. There is no index from content to objects, so a bucket needs all
-// its claims until it is empty.
-func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
-	b := Bucket{Settings: Settings{ID: strings.TrimPrefix(c.Owner, authz.ForBucket)}}
-	some, err := s.o.State.ValuesBetween(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix), 1)
-	if err != nil {
-		return fmt.Errorf("look for the objects with %s: %w", c.Pin.Cid, err)
-	}
-	if len(some) == 0 {
-		return nil
-	}
-	return httperr.With(http.StatusConflict, fmt.Errorf(
-		"%s was stored as %s; delete the objects of that bucket with this content, and their versions",
-		c.Pin.Cid, c.Pin.Name))
 }
 
 // HandOver gives the buckets of an account to another. Their claims move along with the account's
