@@ -19,7 +19,8 @@ func TestJSON(t *testing.T) {
 	var got strings.Builder
 	for _, v := range []any{&BlockCheck{}, &BulkResult{}, &Consensus{}, &DenyRequest{}, &DenyRule{},
 		&Event{}, &Grant{}, &GrantRequest{}, &Links{}, &Move{}, &Outage{}, &Overview{}, &PeerRequest{},
-		&Progress{}, &Replication{}, &ReplicationChange{}, &Restored{}, &Self{}, &ColdStores{}} {
+		&Progress{}, &Replication{}, &ReplicationChange{}, &Restored{}, &Self{}, &ColdStores{},
+		&Erasure{}} {
 		for range 2 {
 			text, err := json.Marshal(v)
 			if err != nil {

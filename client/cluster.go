@@ -68,6 +68,11 @@ func (c *Client) CollectGarbage(ctx context.Context, local bool) (clusterapi.Glo
 	return call[clusterapi.GlobalRepoGC](ctx, c, route("POST /ipfs/gc").flag("local", local))
 }
 
+// Erase is like CollectGarbage, and also rewrites the local packs that have removed blocks.
+func (c *Client) Erase(ctx context.Context, local bool) (api.Erasure, error) {
+	return call[api.Erasure](ctx, c, route("POST /ipfs/erase").flag("local", local))
+}
+
 // RotateSecret sets a new cluster secret of 64 hexadecimal digits, or a random one if it is empty.
 func (c *Client) RotateSecret(ctx context.Context, secret string) (api.NewSecret, error) {
 	return call[api.NewSecret](ctx, c, route("POST /secret").withBody(api.NewSecret{Secret: secret}))

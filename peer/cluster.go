@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -21,6 +22,7 @@ const memberTimeout = 15 * time.Second
 type clusterMethods struct {
 	id         *link.Method[struct{}, clusterapi.ID]
 	collect    *link.Method[struct{}, clusterapi.RepoGC]
+	erase      *link.Method[struct{}, api.PeerErasure]
 	recover    *link.Method[clusterapi.Cid, clusterapi.PinInfo]
 	recoverAll *link.Method[struct{}, []clusterapi.PinInfo]
 	size       *link.Method[clusterapi.Cid, uint64]
@@ -34,6 +36,8 @@ func (p *Peer) openMethods(context.Context) error {
 			func(ctx context.Context, _ struct{}) (clusterapi.ID, error) { return a.ID(ctx), nil }),
 		link.NewMethod(rpc, path+"gc", 0,
 			func(ctx context.Context, _ struct{}) (clusterapi.RepoGC, error) { return a.RepoGCLocal(ctx) }),
+		link.NewMethod(rpc, path+"erase", 0,
+			func(ctx context.Context, _ struct{}) (api.PeerErasure, error) { return p.eraseLocal(ctx), nil }),
 		link.NewMethod(rpc, path+"recover", memberTimeout, a.RecoverLocal),
 		link.NewMethod(rpc, path+"recover/all", 0,
 			func(ctx context.Context, _ struct{}) (all []clusterapi.PinInfo, err error) {
@@ -72,12 +76,23 @@ func (a API) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
 	return err
 }
 
+// beginClusterGC returns the function that records a complete collection on all members, so that
+// buckets can clear their marks for leftover unencrypted blocks. A failure is only logged.
+func (p *Peer) beginClusterGC(ctx context.Context) (record func(complete bool)) {
+	done, err := p.pinset.Resources.BeginGC(ctx)
+	return func(complete bool) {
+		if complete && err == nil {
+			err = done()
+		}
+		if err != nil {
+			p.logger.Warn("cannot record the collection for private content", "error", err)
+		}
+	}
+}
+
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
-	// Calling done records that all members have collected garbage, so that buckets can clear their
-	// marks for leftover unencrypted blocks. If BeginGC fails, the collection still runs, and the
-	// error is logged.
-	done, recordErr := a.peer.pinset.Resources.BeginGC(ctx)
+	record := a.peer.beginClusterGC(ctx)
 	replies, err := callAll(ctx, a.peer, a.peer.methods.collect, struct{}{})
 	complete := err == nil
 	all := clusterapi.GlobalRepoGC{PeerMap: make(map[string]clusterapi.RepoGC, len(replies))}
@@ -90,12 +105,7 @@ func (a API) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
 		complete = complete && reply.Value.Error == "" && !slices.ContainsFunc(reply.Value.Keys,
 			func(key clusterapi.IPFSRepoGC) bool { return key.Error != "" })
 	}
-	if complete && recordErr == nil {
-		recordErr = done()
-	}
-	if recordErr != nil {
-		a.peer.logger.Warn("cannot record the collection for private content", "error", recordErr)
-	}
+	record(complete)
 	return all, err
 }
 

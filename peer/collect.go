@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // DropUnwanted removes the local pins that the pinset no longer assigns to this node, so that a
@@ -56,6 +58,12 @@ type collections struct {
 // callback. The caller must call DropUnwanted first. After a start, Collect waits for the first
 // scan of the pins, because a peer is ready before that scan ends.
 func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
+	return p.collectWith(ctx, p.maintainer.Collect, removed)
+}
+
+// collectWith runs a collection of the maintainer, and counts it.
+func (p *Peer) collectWith(ctx context.Context, run func(context.Context, ipfs.RemovedFunc) error,
+	removed func(cid.Cid) error) error {
 	if err := p.reconciler.AwaitChecked(ctx); err != nil {
 		return err
 	}
@@ -65,7 +73,7 @@ func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
 		p.collections.runs.Add(1)
 		p.NoteRemoval()
 	}()
-	return p.maintainer.Collect(ctx, func(c cid.Cid, bytes int) error {
+	return run(ctx, func(c cid.Cid, bytes int) error {
 		// A block's size is never negative, so the conversion is safe.
 		p.collections.freed.Add(uint64(bytes))
 		return removed(c)

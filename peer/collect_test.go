@@ -1,8 +1,12 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -75,5 +80,32 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// An erasure fails while a running request keeps garbage, and leaves none of its bytes afterwards.
+func TestErase(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	r := startPeer(t, testOptions(dir, "127.0.0.1:0"))
+	r.awaitReady()
+	eventually(t, "the upgrade is finished",
+		func() bool { return capability.Finished(t.Context(), r.consensus, capability.Release09) })
+	request := r.Node().Blockstore.PinLock(t.Context())
+	_, leaf := r.addTree("content that was taken down")
+	for _, running := range []bool{true, false} {
+		all, err := r.Erase(t.Context(), false)
+		if err != nil || len(all) != 1 || (all[0].Error != "") != running {
+			t.Fatalf("with a running request: %t; got %+v, %v", running, all, err)
+		}
+		names, _ := filepath.Glob(filepath.Join(dir, "ipfs", "packs", "*.car"))
+		stored := slices.ContainsFunc(names, func(name string) bool {
+			data, _ := os.ReadFile(name)
+			return bytes.Contains(data, leaf.RawData())
+		})
+		if stored != running {
+			t.Errorf("with a running request: %t; the bytes are stored: %t", running, stored)
+		}
+		request.Unlock(t.Context())
 	}
 }

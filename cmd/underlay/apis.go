@@ -122,13 +122,26 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Stopping: ending,
 		Candidates: d.overview.Candidates,
 		Events:     p.Events(), Audit: p.Audit(), Announcements: p.Public(),
-		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
+		Verify: p.Verify, Erase: d.erase, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
 		Traffic: link.NewMethod(p, "/node/traffic", link.CallTimeout, d.trafficReport),
 		Cold:    d.cold,
 		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, LeaderSelector: p.Lead(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
+}
+
+// erase adds the expiry of the present backups to the results of an erasure.
+func (d *daemon) erase(ctx context.Context, local bool) (done api.Erasure, err error) {
+	done.Peers, err = d.peer.Erase(ctx, local)
+	if b := d.settings.current.Load().Backup; b.To != "" && b.Every > 0 {
+		// Only the days and months that have a snapshot count.
+		const day = 24 * time.Hour
+		done.BackupsUntil = time.Now().Add(max(time.Duration(max(1, b.KeepLast))*b.Every,
+			time.Duration(b.KeepDaily)*max(day, b.Every),
+			time.Duration(b.KeepMonthly)*max(31*day, b.Every)))
+	}
+	return done, err
 }
 
 func (d *daemon) rpcOptions(ending context.Context) rpc.Options {

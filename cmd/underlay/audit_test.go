@@ -39,7 +39,8 @@ func auditExceptions() []auditException {
 		{reason: "they retry, check or move copies, and change no claim", names: `
 			POST /pins/recover, POST /pins/{hash}/recover, POST /pins/rebalance, POST /ipfs/verify,
 			POST /ui/retry, POST /ui/pins/{cid}/recover, repo/verify`},
-		{reason: "they remove only unreferenced blocks", names: `POST /ipfs/gc, block/rm, repo/gc`},
+		{reason: "they remove only unreferenced blocks", names: `
+			POST /ipfs/gc, POST /ipfs/erase, block/rm, repo/gc`},
 		{reason: "it removes only unreferenced blocks", names: `POST /ui/admin/collect`, marked: true},
 		{reason: "they change nothing", names: `
 			POST /names/{name}/check,

@@ -1158,6 +1158,41 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /ipfs/erase:
+    post:
+      operationId: erase
+      summary: >-
+        Collect garbage on all members, and rewrite their local packs that have removed blocks. It
+        fails with 409 until the upgrade is finished.
+      parameters:
+        - { name: local, in: query, schema: { type: boolean }, description: Only on this peer. }
+      responses:
+        "200":
+          description: The result of each member.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [peers]
+                additionalProperties: false
+                properties:
+                  backups_until: { type: string, format: date-time, description: "About when the present snapshots expire, by this peer's settings, if a later one is complete. Absent without scheduled backups." }
+                  peers:
+                    type: array
+                    items:
+                      type: object
+                      required: [peer, name, rewritten]
+                      additionalProperties: false
+                      properties:
+                        peer: { type: string }
+                        name: { type: string }
+                        removed: { type: array, items: { type: string }, description: The CIDs of the collected blocks. }
+                        rewritten: { type: integer, description: The number of rewritten packs. }
+                        cold_until: { type: string, format: date-time, description: About when the cold objects that are mostly waste will be deleted. }
+                        error: { type: string, description: Why the member's disk may still have unreferenced blocks. }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /ipfs/verify:
     post:
       operationId: verify

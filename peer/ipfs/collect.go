@@ -72,7 +72,36 @@ func (cl *collector) runExclusive(ctx context.Context, walk func() error) error 
 
 // Collect removes all blocks that no pin, file or running request needs, and frees their space.
 func (m *packMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
-	return m.collect(ctx, m.pins.guard.requestWait, func(r gcRound) error {
+	_, err := m.collectAll(ctx, removed)
+	return err
+}
+
+// Erase is Collect, and then rewrites the local packs that have removed blocks. It fails if
+// unreferenced blocks may be left outside the cold place.
+func (m *packMaintainer) Erase(ctx context.Context, removed RemovedFunc) (packs.Erasure, error) {
+	settled, err := m.collectAll(ctx, removed)
+	if err != nil {
+		return packs.Erasure{}, err
+	}
+	done, err := m.store.Erase(ctx)
+	switch adopted := m.store.Adopted.Dirs(); {
+	case err != nil:
+	case !settled:
+		err = errors.New("a running upload has kept recently used blocks; try again when it is done")
+	case m.store.Migrating():
+		err = errors.New("blocks of an earlier format are still moving into packs; try again later")
+	case len(adopted) > 0:
+		err = fmt.Errorf("the adopted repository %s keeps its blocks; run \"underlay adopt "+
+			"--release\" for it, and delete it", adopted[0])
+	}
+	return done, err
+}
+
+// collectAll implements Collect. settled reports that no running request has kept any garbage.
+func (m *packMaintainer) collectAll(ctx context.Context,
+	removed RemovedFunc) (settled bool, err error) {
+	err = m.collect(ctx, m.pins.guard.requestWait, func(r gcRound) error {
+		settled = r.settled()
 		m.pins.weighRemovals(ctx)
 		m.garbage.beginWalk(r.before) // the sweep includes the released copies
 		w, g, err := m.mark(ctx, r)
@@ -83,12 +112,13 @@ func (m *packMaintainer) Collect(ctx context.Context, removed RemovedFunc) error
 		if err := m.sweepAll(ctx, r, g, removed); err != nil {
 			return err
 		}
-		if r.settled() { // no garbage is left
+		if settled { // no garbage is left
 			m.recordWalk(foundGarbage{generation: r.before}, 0)
 			return nil
 		}
 		return m.measure(ctx, g)
 	})
+	return settled, err
 }
 
 // sweepAll removes all garbage and frees its space, during a removal.

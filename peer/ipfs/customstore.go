@@ -78,6 +78,11 @@ func (m *customMaintainer) Collect(ctx context.Context, removed RemovedFunc) err
 	})
 }
 
+func (*customMaintainer) Erase(context.Context, RemovedFunc) (packs.Erasure, error) {
+	return packs.Erasure{}, errors.New("the blocks are in a store of kubo's, which cannot be " +
+		"rewritten: ipfs.Datastore.Spec is set")
+}
+
 func (*customMaintainer) Verify(context.Context, bool, bool, func(Verification)) error {
 	return errors.New("the blocks are in a store of kubo's, which cannot be checked: " +
 		"ipfs.Datastore.Spec is set")

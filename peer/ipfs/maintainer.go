@@ -32,6 +32,7 @@ type Maintainer interface {
 	WatchFreeSpace(ctx context.Context, gained func()) error
 
 	Collect(context.Context, RemovedFunc) error
+	Erase(context.Context, RemovedFunc) (packs.Erasure, error)
 	Release(root cid.Cid, bytes uint64)
 	Garbage() uint64
 	UnmeasuredAge() time.Duration

@@ -160,6 +160,7 @@ func contentRows() []Route {
 		),
 		Row{Needs: Admin, On: "content"}.For(
 			"POST /ipfs/gc",
+			"POST /ipfs/erase",
 			"POST /ipfs/verify",
 			"GET /cold",
 		),

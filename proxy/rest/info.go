@@ -176,6 +176,10 @@ func (h *handlers) repoGC(r *http.Request, local bool) (any, error) {
 	return clusterapi.GlobalRepoGC{PeerMap: map[string]clusterapi.RepoGC{one.Peer.String(): one}}, nil
 }
 
+func (h *handlers) erase(r *http.Request, local bool) (any, error) {
+	return h.Erase(r.Context(), local)
+}
+
 func (h *handlers) overview(r *http.Request) (any, error) {
 	return h.Overview.Overview(r.Context())
 }

@@ -58,6 +58,8 @@ type Options struct {
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers. With cold it also reads the cold packs.
 	Verify func(ctx context.Context, repair, cold bool, report func(api.BlockCheck)) error
+	// Erase collects garbage and rewrites the packs, on all members or only on this peer.
+	Erase func(ctx context.Context, local bool) (api.Erasure, error)
 	// Ready returns the reason why this peer is not ready.
 	Ready func() error
 	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks
@@ -191,6 +193,7 @@ func (h *handlers) operationRoutes() []access.Route {
 		{Pattern: "POST /restore/part", Handle: Returns(h.restorePart)},
 		{Pattern: "POST /restore/missing", Handle: Returns(h.restoreMissing)},
 		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, h.repoGC)},
+		{Pattern: "POST /ipfs/erase", Handle: WithParam(localParam, h.erase)},
 		{Pattern: "POST " + member.VerifyPath, Handle: h.verify, Forwarded: true},
 		{Pattern: "GET /cold", Handle: fault.List(Returns(h.coldStores))},
 		{Pattern: "DELETE /cold/{store}", Handle: NoContent(h.removeColdStore)},

@@ -155,6 +155,8 @@ func TestOpenAPI(t *testing.T) {
 		{"createUploadLink", http.MethodPost, "/psa/uploads/links", `{"expires":"2d"}`, 400},
 		{"verify", http.MethodPost, "/ipfs/verify", "", 200},
 		{"verify", http.MethodPost, "/ipfs/verify?repair=perhaps", "", 400},
+		{"erase", http.MethodPost, "/ipfs/erase", "", 200},
+		{"erase", http.MethodPost, "/ipfs/erase?local=perhaps", "", 400},
 		{"consensus", http.MethodGet, "/health/consensus", "", 200},
 		{"alive", http.MethodGet, "/healthz", "", 200},
 		{"ready", http.MethodGet, "/readyz", "", 200},

@@ -166,6 +166,9 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
 	}
+	if _, err := upgraded.post("/ipfs/erase", ""); !isStatus(err, http.StatusConflict) {
+		s.t.Errorf("an erasure in a mixed cluster: %v, want 409", err)
+	}
 	s.user(upgraded).says("status", "Upgrade to 0.9 waits for ", old.Name)
 	s.user(old).must("status")
 }

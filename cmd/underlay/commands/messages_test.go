@@ -113,3 +113,20 @@ func TestWarningsOfNewCredentials(t *testing.T) {
 		}
 	}
 }
+
+// An erasure says what may keep the bytes, and fails if a peer may.
+func TestEraseNamesTheRemainingCopies(t *testing.T) {
+	_, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/ipfs/erase" {
+			t.Errorf("the request is for %s", r.URL)
+		}
+		fmt.Fprint(w, `{"backups_until":"2030-02-01T00:00:00Z","peers":[{"name":"b","error":"is down"},
+			{"name":"a","cold_until":"2030-01-09T00:00:00Z"}]}`)
+	}, "gc", "--erase")
+	for _, want := range []string{"until about 2030-01-09", "b: is down",
+		"about 2030-02-01 if you run it now and its snapshot is complete"} {
+		if code == 0 || !strings.Contains(stderr, want) {
+			t.Errorf("exit code %d, %q, want a failure with %q", code, stderr, want)
+		}
+	}
+}

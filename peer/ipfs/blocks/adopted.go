@@ -138,6 +138,13 @@ func (a *AdoptedRepos) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
 	return repo, adopted
 }
 
+// Dirs returns the directories of the adopted repositories.
+func (a *AdoptedRepos) Dirs() []string {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return slices.Sorted(maps.Keys(a.repos))
+}
+
 // Add serves the blocks of a repository, now and after restarts. The store takes ownership of it.
 func (a *AdoptedRepos) Add(repo *kuborepo.Repo) error {
 	a.used.Store(true)

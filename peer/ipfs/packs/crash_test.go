@@ -106,6 +106,8 @@ func (m *model) operate() {
 	case n < 89:
 		err = m.store.Merge(m.t.Context())
 	case n < 91:
+		_, err = m.store.Erase(m.t.Context())
+	case n < 93:
 		err = m.store.Close()
 		m.open(m.dir)
 	default:

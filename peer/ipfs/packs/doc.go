@@ -19,6 +19,6 @@
 // back and stay until the next collection.
 //
 // Start reading at store.go; put.go writes, get.go reads, recover.go recovers, loss.go counts
-// losses, snapshot.go numbers the blocks for a walk, sweep.go removes garbage, and reclaim.go frees
-// its space.
+// losses, snapshot.go numbers the blocks for a walk, sweep.go removes garbage, reclaim.go frees its
+// space, and erase.go leaves none of its bytes.
 package packs

@@ -97,7 +97,7 @@ type pack struct {
 	packRecord
 
 	// reserved counts the uploads of the pack and the moves into it, and emptying its compactions.
-	// They exclude each other.
+	// They exclude each other, except that Erase counts itself first, and then waits for the others.
 	reserved, emptying int
 }
 
