@@ -152,6 +152,7 @@ const (
 	AlertPublic      = "public"      // a peer is cut off from the public network
 	AlertUnfetchable = "unfetchable" // outside nodes cannot fetch a sample of the content
 	AlertNodes       = "nodes"       // the IPFS nodes of peers cannot reach each other
+	AlertNames       = "names"       // running members have the same name
 	AlertSetAside    = "setaside"    // damaged data was set aside
 	AlertBehind      = "behind"      // a peer has not applied the latest changes
 	AlertExpiry      = "expiry"      // a certificate expires soon

@@ -37,7 +37,9 @@ func (p *Peer) openMethods(context.Context) error {
 		link.NewMethod(rpc, path+"gc", 0,
 			func(ctx context.Context, _ struct{}) (clusterapi.RepoGC, error) { return a.RepoGCLocal(ctx) }),
 		link.NewMethod(rpc, path+"erase", 0,
-			func(ctx context.Context, _ struct{}) (api.PeerErasure, error) { return p.eraseLocal(ctx), nil }),
+			func(ctx context.Context, _ struct{}) (api.PeerErasure, error) {
+				return p.eraseLocal(ctx), nil
+			}),
 		link.NewMethod(rpc, path+"recover", memberTimeout, a.RecoverLocal),
 		link.NewMethod(rpc, path+"recover/all", 0,
 			func(ctx context.Context, _ struct{}) (all []clusterapi.PinInfo, err error) {

@@ -135,6 +135,11 @@ func (p *Peer) Lead() *lead.Selector { return p.lead }
 // Topology returns the links between the members. It calls no other peer.
 func (p *Peer) Topology(ctx context.Context) topology.Table { return p.members.Topology(ctx) }
 
+// HasReplacement reports whether a new member is about to take the place of a silent one.
+func (p *Peer) HasReplacement(ctx context.Context, silent peer.ID) bool {
+	return p.members.HasReplacement(ctx, silent)
+}
+
 // outageInterval is how often to check for absent members.
 const outageInterval = time.Second
 

@@ -2507,7 +2507,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic, cold] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, names, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic, cold] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }

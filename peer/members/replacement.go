@@ -1,9 +1,11 @@
 package members
 
 import (
+	"context"
 	"slices"
 	"strings"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -38,6 +40,32 @@ func IsReplaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord)
 		other, err := decodeMember(r)
 		return err == nil && other.Name == old.Name
 	})
+}
+
+// HasReplacement reports whether the leader will remove a silent member in favour of a new one,
+// as far as this peer can tell. It reports false if the records cannot be read.
+func (m *Membership) HasReplacement(ctx context.Context, silent peer.ID) bool {
+	stored, err := m.o.Consensus.Members(ctx)
+	i := slices.IndexFunc(stored, func(r pinset.MemberRecord) bool { return r.ID == silent })
+	if err != nil || i < 0 {
+		return false
+	}
+	spares, err := m.o.Consensus.RaftConfig.Spares(ctx)
+	if err != nil {
+		return false
+	}
+	established := slices.Concat(spares, m.o.Consensus.RaftConfig.Voters())
+	members := m.sortedMembers(ctx)
+	running := slices.DeleteFunc(slices.Clone(stored), func(r pinset.MemberRecord) bool {
+		return r.ID == silent || !slices.Contains(members, r.ID) || !m.Contacts.Responds(r.ID)
+	})
+	for j, fresh := range running {
+		if !slices.Contains(established, fresh.ID) &&
+			IsReplaced(stored[i], fresh, slices.Concat(running[:j], running[j+1:])) {
+			return true
+		}
+	}
+	return false
 }
 
 // isNamedAfterAddr reports whether a member's name contains one of its IP addresses. EC2's default

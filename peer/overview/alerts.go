@@ -52,7 +52,7 @@ func (d draft) alerts(ofSections []api.Alert) []api.Alert {
 	}
 	all = append(all, slices.Concat(d.unfoundAlerts(), d.linkAlerts(), d.electionAlerts(),
 		d.roomAlerts(), d.transferAlerts(), d.zoneAlerts(), d.spreadAlerts(), d.addsAlerts(),
-		d.settingAlerts(), d.mismatchAlerts(), ofSections, d.purgeAlerts())...)
+		d.settingAlerts(), d.mismatchAlerts(), d.nameAlerts(), ofSections, d.purgeAlerts())...)
 	if d.caution != "" {
 		all = append(all, api.Alert{Kind: api.AlertVote,
 			Text: strings.ToUpper(d.caution[:1]) + d.caution[1:] + "."})
@@ -91,8 +91,8 @@ func (d draft) copiesAlert() api.Alert {
 		Text: pinsHave(d.Copies.BelowMinimum) + " fewer copies than the minimum."}
 }
 
-// downAlert describes a peer that does not respond. The alert also says if another member with the
-// same name answers, as after the replacement of a disk.
+// downAlert describes a peer that does not respond. It advises to wait only if the cluster will
+// replace the peer by itself.
 func (d draft) downAlert(p api.PeerOverview) api.Alert {
 	a := api.Alert{Grave: true, Kind: api.AlertDown, Peer: p.ID, Since: p.Seen,
 		Text: fmt.Sprintf("%s does not answer.", p.Label()),
@@ -102,14 +102,41 @@ func (d draft) downAlert(p api.PeerOverview) api.Alert {
 		a.Repair = "Start it, or check its log and its network. It is an edge, so no vote and no copy " +
 			"is missing."
 	}
-	if slices.ContainsFunc(d.Peers, func(other api.PeerOverview) bool {
-		return other.Name == p.Name && other.Answers()
-	}) {
-		a.Text = fmt.Sprintf("%s does not answer, but another member with that name does.", p.Label())
+	remove := "run \"underlay peers rm " + p.ID + "\"."
+	switch {
+	case slices.Contains(d.replaced, p.ID):
+		a.Text = fmt.Sprintf("%s does not answer, but a new member seems to replace it.", p.Label())
 		a.Repair = "If its disk was replaced, wait: the new member takes its place. Otherwise start " +
-			"it, or run \"underlay peers rm " + p.ID + "\"."
+			"it, or " + remove
+	case d.answeringAs(p.Name) > 0:
+		a.Text = fmt.Sprintf("%s does not answer, but another member with that name does.", p.Label())
+		a.Repair = "Start it. If its disk was replaced, or it is lost for good, " + remove
 	}
 	return a
+}
+
+// answeringAs counts the responding members with a name.
+func (d draft) answeringAs(name string) (n int) {
+	for _, p := range d.Peers {
+		if name != "" && p.Name == name && p.Answers() {
+			n++
+		}
+	}
+	return n
+}
+
+// nameAlerts returns an alert for each name that several responding members have.
+func (d draft) nameAlerts() (found []api.Alert) {
+	for i, p := range d.Peers { // sorted by name
+		if n := d.answeringAs(p.Name); n > 1 && (i == 0 || d.Peers[i-1].Name != p.Name) {
+			found = append(found, api.Alert{Kind: api.AlertNames,
+				Text: fmt.Sprintf("%d peers have the name %s, so the cluster may not recognize one that "+
+					"returns with a new disk.", n, p.Name),
+				Repair: "Give each host its own host name or setting \"name\", and restart the peers one " +
+					"at a time."})
+		}
+	}
+	return found
 }
 
 // alertsOf lists the problems of a peer that responds.

@@ -51,6 +51,8 @@ type Self interface {
 	Cluster(ctx context.Context) (placement.Cluster, error)
 	// Topology returns the members with their votes and their links. It sends them no request.
 	Topology(ctx context.Context) topology.Table
+	// HasReplacement reports whether a new member is about to take the place of a silent one.
+	HasReplacement(ctx context.Context, silent peer.ID) bool
 	// CopyRules returns the default number of copies, and those of resources with their own.
 	CopyRules(ctx context.Context) (replication.Rules, error)
 }
@@ -114,6 +116,11 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 	}
 	o := c.combine(replies)
 	o.topology = c.self.Topology(ctx)
+	for _, reply := range replies.All {
+		if reply.Err != nil && c.self.HasReplacement(ctx, reply.ID) {
+			o.replaced = append(o.replaced, reply.ID.String())
+		}
+	}
 	o.addSickness()
 	o.addRoles(cluster)
 	o.sections = c.sections
@@ -168,6 +175,7 @@ type draft struct {
 	// count sums up the status of all pins. It is nil if they could not be counted in time.
 	count    *count
 	topology topology.Table
+	replaced []string                     // the IDs of silent members with a replacement
 	digests  map[string]map[string]string // of each member's settings, by its ID
 
 	sections []Section

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/members/topology"
@@ -25,6 +27,8 @@ type self struct {
 	digests map[string]string
 	calls   atomic.Int64
 	hangs   atomic.Bool
+
+	replaces atomic.Bool // whether silent members have a replacement
 }
 
 // SettingDigests implements overview.Self.
@@ -40,6 +44,9 @@ func (s *self) Cluster(context.Context) (placement.Cluster, error) {
 
 // Voters implements overview.Self.
 func (s *self) Topology(context.Context) topology.Table { return nil }
+
+// HasReplacement implements overview.Self.
+func (s *self) HasReplacement(context.Context, peer.ID) bool { return s.replaces.Load() }
 
 // CopyRules implements overview.Self.
 func (s *self) CopyRules(context.Context) (replication.Rules, error) {
@@ -214,6 +221,26 @@ func TestAlertsAboutDifferences(t *testing.T) {
 	} {
 		if !strings.Contains(texts[kind], want) {
 			t.Errorf("alert %s: %q, want %q", kind, texts[kind], want)
+		}
+	}
+}
+
+// Members with one name cause an alert, and only a real replacement is worth waiting for.
+func TestPeersOfOneName(t *testing.T) {
+	p := join(t, "debian", "debian", "debian", "debian")
+	if a := p[0].look(t).Alerts; len(a) != 1 || a[0].Kind != api.AlertNames ||
+		!strings.Contains(a[0].Text, "4 peers have the name debian") {
+		t.Errorf("alerts: %+v", a)
+	}
+	p[0].member.SetAddr(p[3].member, "")
+	testkit.Eventually(t, proxytest.Timeout, "the old peer counts as down", func() bool {
+		return p[0].look(t).Answering() == 3
+	})
+	for _, replaces := range []bool{false, true} {
+		p[0].replaces.Store(replaces)
+		a := p[0].look(t).Alerts[0]
+		if strings.Contains(a.Repair, "wait") != replaces || !strings.Contains(a.Repair, "peers rm") {
+			t.Errorf("with a replacement: %t; the alert is %+v", replaces, a)
 		}
 	}
 }
