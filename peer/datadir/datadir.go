@@ -83,6 +83,21 @@ func HasPeer(root string) bool {
 	return false
 }
 
+// AwaitsCluster reports whether the peer of a data directory has yet to enter its first cluster: it
+// has never run, or it has neither agreed on first members nor caught up with any. It reports false
+// if it cannot tell. The peer may be running.
+func AwaitsCluster(root string) bool {
+	d := Paths(root)
+	if aside, err := d.SetAsideDirs(); len(aside) > 0 || err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if _, err := os.Stat(d.Genesis()); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(d.Cluster(), "incomplete")) // package consensus writes it
+	return err == nil || !HasPeer(root)
+}
+
 // Paths returns a data directory only for the paths of its files. It holds no lock.
 func Paths(root string) *Dir { return &Dir{root: root} }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/weburl"
+	"github.com/underlay/underlay/peer/datadir"
 )
 
 // The default certificate authority.
@@ -42,7 +43,8 @@ func InitCommand(g *cli.Globals) *cobra.Command {
 			"cluster's secret and an admin token, and starts the service. It asks about the public " +
 			"network and the certificate authority's terms, unless flags answer that. It replaces no " +
 			"secret and no setting, so you can repeat it.\n\nWith --peers it prints a ticket for " +
-			"\"underlay join\" on the other hosts. " + ticketWarning + "\n\n" + returnsByJoin,
+			"\"underlay join\" on the other hosts. Until the cluster has formed, you can repeat both " +
+			"commands with a corrected list. " + ticketWarning + "\n\n" + returnsByJoin,
 		Example: "  sudo underlay init\n  sudo underlay init --domain ipfs.example.org\n" +
 			"  sudo underlay init --peers 10.0.0.1,10.0.0.2,10.0.0.3 --public-network=false",
 	}
@@ -97,7 +99,7 @@ func readFlags(cmd *cobra.Command, s *cli.Session) (config.Config, error) {
 func initHost(ctx context.Context, s *cli.Session, h *host, o initOptions) error {
 	p := newSetUpPlan(h)
 	p.takeFlags(o.settings)
-	p.takePeers(o.peers)
+	p.takePeers(ctx, o.peers)
 	if o.domain != "" {
 		p.takeDomain(o.domain)
 	}
@@ -129,8 +131,9 @@ func initHost(ctx context.Context, s *cli.Session, h *host, o initOptions) error
 	return r.print(ctx, s, p)
 }
 
-// takePeers requires the hosts of --peers. A host that is set up may list more by now.
-func (p *plan) takePeers(hosts []string) {
+// takePeers requires the hosts of --peers. They replace the list of a cluster that has not formed.
+// A member may list more by now.
+func (p *plan) takePeers(ctx context.Context, hosts []string) {
 	want := p.now
 	want.Cluster.Peers = nil
 	for _, host := range hosts {
@@ -138,6 +141,10 @@ func (p *plan) takePeers(hosts []string) {
 		want.Cluster.Peers = append(want.Cluster.Peers, entry)
 	}
 	switch have := p.now.Cluster.Peers; {
+	case len(hosts) > 0 && p.awaitsFounding() && p.decided["cluster.peers"] == "":
+		if p.correctPeers(want) {
+			p.checkOwnEntry(ctx)
+		}
 	case slices.Equal(union(have, want.Cluster.Peers...), have):
 	case p.isSetUp():
 		p.conflict("--peers: this host is set up already; add each further host with \"%s\". %s",
@@ -145,6 +152,22 @@ func (p *plan) takePeers(hosts []string) {
 	default:
 		p.require("cluster.peers", want, "--peers")
 	}
+}
+
+// awaitsFounding reports whether this host is set up to found a cluster that has not formed yet.
+func (p *plan) awaitsFounding() bool {
+	return p.isSetUp() && p.now.Cluster.BootstrapExpect != onlyJoins &&
+		datadir.AwaitsCluster(p.now.DataDir)
+}
+
+// correctPeers replaces cluster.peers by that of want, and reports whether its hosts differ.
+func (p *plan) correctPeers(want config.Config) bool {
+	if slices.Equal(slices.Sorted(slices.Values(p.now.Cluster.Peers)),
+		slices.Sorted(slices.Values(want.Cluster.Peers))) {
+		return false
+	}
+	p.set("cluster.peers", want)
+	return true
 }
 
 // checkOwnEntry refuses a list of first members without this host. The others would found a cluster

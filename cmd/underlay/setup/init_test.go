@@ -168,3 +168,43 @@ func TestInitTakesALostSecretFromTheData(t *testing.T) {
 		t.Error("the host has another secret")
 	}
 }
+
+// Until a cluster has formed, init takes a corrected list, and join the ticket with that list.
+func TestInitCorrectsThePeers(t *testing.T) {
+	const typo = "127.0.0.1:1," + hostB + "," + hostD
+	waits := func(m *machine) { m.hasRun(m.secret()); m.write("data/cluster/incomplete", "") }
+	for name, c := range map[string]struct {
+		state       func(*machine)
+		peers, says string // says is empty if the list is accepted
+	}{
+		"never run":   {func(*machine) {}, threeHosts, ""},
+		"waiting":     {waits, threeHosts, ""},
+		"fewer hosts": {waits, "127.0.0.1:1," + hostB, ""},
+		"only others": {waits, hostB + "," + hostC, "is this one"},
+		"formed":      {func(m *machine) { m.hasRun(m.secret()) }, threeHosts, "peers invite"},
+		"agreed": {func(m *machine) { waits(m); m.write("data/cluster/genesis.json", "{}") },
+			threeHosts, "peers invite"},
+		"damaged": {func(m *machine) { waits(m); m.write("data/cluster.damaged-1/log/meta", "") },
+			threeHosts, "peers invite"},
+	} {
+		first := newMachine(t, "public_network: false\ncluster.announce: [127.0.0.1:1]\n")
+		second := newMachine(t, "")
+		second.ok(first.ok("", "init", "--peers", typo), "join")
+		c.state(first)
+		c.state(second)
+		if c.says != "" {
+			first.unchanged(func() {
+				_, stderr, _ := first.run("", "init", "--peers", c.peers)
+				says(t, stderr, c.says)
+			})
+			continue
+		}
+		second.ok(first.ok("", "init", "--peers", c.peers), "join")
+		for _, m := range []*machine{first, second} {
+			got := m.settings().Cluster
+			if strings.Join(got.Peers, ",") != c.peers || got.BootstrapExpect != 0 {
+				t.Errorf("%s: a host has the peers %q, and expects %d", name, got.Peers, got.BootstrapExpect)
+			}
+		}
+	}
+}

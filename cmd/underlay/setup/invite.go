@@ -85,8 +85,9 @@ func (p *plan) invite(ctx context.Context, entry string) (in invitation, err err
 			return in, cli.Usagef("%q is not an address or a name, such as 10.0.0.4 or host-4:9096", entry)
 		}
 		if p.waitsForCluster(ctx) {
-			return in, cli.Usagef("this peer is in no cluster yet; first let %s form it, or run this "+
-				"command on a member", strings.Join(c.Peers, ", "))
+			return in, cli.Usagef("this peer is in no cluster yet; first let %s form it, correct "+
+				"that list with \"%s\", or run this command on a member", strings.Join(c.Peers, ", "),
+				p.command("init --peers HOSTS"))
 		}
 		own, err := ownAddresses(ctx, c, entry)
 		if err != nil {

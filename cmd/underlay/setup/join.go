@@ -82,8 +82,13 @@ func (p *plan) takeTicket(text string, flags config.Config) error {
 }
 
 // takeAddresses adds the ticket's hosts to cluster.peers. A host that has other entries too only
-// joins, because it would expect other first members than the rest.
+// joins, because it would expect other first members than the rest. A corrected list of first
+// members replaces the earlier one.
 func (p *plan) takeAddresses(ticket config.Config) {
+	if p.awaitsFounding() && ticket.Cluster.BootstrapExpect == p.now.Cluster.BootstrapExpect {
+		p.correctPeers(ticket)
+		return
+	}
 	want := ticket
 	want.Cluster.Peers = union(p.now.Cluster.Peers, ticket.Cluster.Peers...)
 	if p.isSetUp() && slices.Equal(want.Cluster.Peers, p.now.Cluster.Peers) {

@@ -41,7 +41,8 @@ func (p *plan) observe(ctx context.Context) report {
 		case r.Ready:
 			r.Missing, r.Certificate = nil, p.awaitCertificate(ctx)
 			return r
-		case !r.Running && !p.service, r.Running && (len(r.Missing) > 0 || p.now.API.TLSClientCA != ""):
+		case !p.service && (!r.Running || !slices.Equal(c.Peers, p.conf.Cluster.Peers)),
+			r.Running && (len(r.Missing) > 0 || p.now.API.TLSClientCA != ""):
 			r.fault = nil // the operator has a further step to take, or only the operator can ask
 			return r
 		case !r.Running && !serviceRuns(ctx):
