@@ -110,8 +110,8 @@ func TestSpentAllowanceAbortsEveryKindOfResponse(t *testing.T) {
 		for _, ofHTTP2 := range []bool{false, true} {
 			refill()
 			transport := withProtocol(&http.Transport{}, ofHTTP2)
-			status, n, err := fetch(t.Context(), transport, g.url+path)
-			if transport.CloseIdleConnections(); status != 200 || err == nil {
+			status, n, err := fetch(t.Context(), transport, g.url+path, "Range", "bytes=0-")
+			if transport.CloseIdleConnections(); status/100 != 2 || err == nil {
 				t.Errorf("%s, HTTP/2 %t: status %d, %d bytes, %v", path, ofHTTP2, status, n, err)
 			}
 		}

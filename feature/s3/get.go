@@ -143,6 +143,9 @@ func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjec
 		if err != nil {
 			return nil, err
 		}
+		if err := c.admitDownload(s.length); err != nil {
+			return nil, err
+		}
 		out := &s3.GetObjectOutput{ContentLength: &s.length, Metadata: o.Meta}
 		if c.r.Method == http.MethodGet {
 			open := b.Open

@@ -46,6 +46,17 @@ func (c *call) admitMetered() error {
 	return nil
 }
 
+// admitDownload refuses an anonymous read of an object that the allowance would cut off.
+func (c *call) admitDownload(size int64) error {
+	if !c.isMetered() {
+		return nil
+	}
+	if err := c.o.Traffic.CheckDownload(c.header, c.r, traffic.WithoutKey, size); err != nil {
+		return refusal(http.StatusTooManyRequests, "SlowDown", "The read was refused: %s.", err)
+	}
+	return nil
+}
+
 func (c *call) releaseMeteredPlace() {
 	if c.hasMeteredPlace {
 		c.meteredReads.Release(1)

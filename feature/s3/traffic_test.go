@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +13,31 @@ import (
 	"github.com/underlay/underlay/internal/traffic"
 	"github.com/underlay/underlay/test/testkit"
 )
+
+// exceedAllowance requests the object "file", whose content exceeds the rest of the allowance. Only
+// a range starts, and spends it.
+func (c caller) exceedAllowance(m *traffic.Meter, content string) {
+	stranger := c.anonymous()
+	stranger.do("GET /file").fails(429, "SlowDown").is(429, "Retry-After: ", "100000 bytes")
+	stranger.do("HEAD /file").is(200)
+	stranger.do("GET /file", "Range: bytes=0-1").shows(206, "xx")
+
+	private := c.withPrivateBucket("-private")
+	private.put("file", content)
+	r, w := httptest.NewRequest("GET", private.share("file").Address, nil), httptest.NewRecorder()
+	c.Shares().ServeHTTP(
+		&traffic.Response{ResponseWriter: w, Flow: m.Begin(traffic.Recipient{}), Request: r}, r)
+	if w.Code != 429 || w.Header().Get("Retry-After") == "" {
+		c.t.Errorf("a share link: status %d, %v", w.Code, w.Header())
+	}
+
+	res, err := http.DefaultTransport.RoundTrip(stranger.request("GET /file", "", "Range: bytes=0-"))
+	testkit.Must(c.t, err)
+	defer res.Body.Close()
+	if n, err := io.Copy(io.Discard, res.Body); err == nil {
+		c.t.Errorf("%d bytes beyond the allowance look complete", n)
+	}
+}
 
 func TestOnlyAnonymousReadsAreMetered(t *testing.T) {
 	t.Parallel()
@@ -51,12 +77,7 @@ func TestOnlyAnonymousReadsAreMetered(t *testing.T) {
 	stranger.do("GET /file").shows(200, content)
 	testkit.Must(t, s.handler.meteredReads.Acquire(t.Context(), 1)) // the read has freed its place
 	s.handler.meteredReads.Release(maxMeteredReads)
-	res, err := http.DefaultTransport.RoundTrip(stranger.request("GET /file", ""))
-	testkit.Must(t, err)
-	defer res.Body.Close()
-	if n, err := io.Copy(io.Discard, res.Body); err == nil {
-		t.Errorf("%d bytes beyond the allowance look complete", n)
-	}
+	ann.exceedAllowance(m, content)
 	for _, line := range []string{"GET /file", "GET /missing", "GET ", "GET ?list-type=2"} {
 		stranger.do(line, "Origin: https://app.test").fails(429, "SlowDown").
 			is(429, "Retry-After: ", "Cache-Control: no-store", "Access-Control-Allow-Origin: *")

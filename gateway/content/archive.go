@@ -3,6 +3,7 @@ package content
 import (
 	"cmp"
 	"context"
+	"math"
 	"net/http"
 	"slices"
 
@@ -30,11 +31,23 @@ func (cr *contentRequest) checkArchive(p resolvedPath) error {
 	case err != nil:
 	case cr.format == "tar" && n.Kind == hot.Other:
 		return refuse(http.StatusNotAcceptable, "%s is not a file or directory; use ?format=car", cr.path)
+	case cr.format == "tar":
+		cr.tarSize = declaredSize(n)
 	case hasRange && n.Kind == hot.File && isReversed(part.From, *part.To, n.Size):
 		return refuse(http.StatusBadRequest,
 			"entity-bytes ends before it begins in this file of %d bytes", n.Size)
 	}
 	return nil
+}
+
+// declaredSize returns the size that a file or a whole directory declares. A TAR or ZIP file has
+// about that size. A CAR may be far smaller, because it has each block once.
+func declaredSize(n *hot.Node) int64 {
+	if n.Kind != hot.Directory {
+		return n.Size
+	}
+	size, _ := n.Links.Size() // a decoded node can be encoded
+	return int64(min(size, math.MaxInt64))
 }
 
 // isArchiveOf reports whether the requested format may contain blocks below the end of a path.

@@ -48,6 +48,9 @@ func (cr *contentRequest) servePage(p resolvedPath, kind string,
 		if err != nil {
 			return err
 		}
+		if err := cr.checkAllowance(int64(len(body))); err != nil {
+			return err
+		}
 		h.Set("Content-Length", strconv.Itoa(len(body)))
 	}
 	cr.setHeader(h)

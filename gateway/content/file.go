@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/traffic"
 )
 
 // smallResponse is the largest response that can be sent without waiting for the reader.
@@ -101,6 +102,14 @@ func (cr *contentRequest) checkSize(size int64) error {
 	return nil
 }
 
+// checkAllowance refuses a body that the peer's allowance of traffic would cut off.
+func (cr *contentRequest) checkAllowance(size int64) error {
+	if err := traffic.CheckDownload(cr.w, size); err != nil {
+		return refuse(http.StatusTooManyRequests, "%w", err)
+	}
+	return nil
+}
+
 // unreadable returns the error for a file that exists but is damaged, or is missing a block.
 func unreadable(err error) error {
 	if errors.Is(err, hot.ErrDamaged) {
@@ -155,6 +164,9 @@ func (cr *contentRequest) setHeader(of http.Header) http.Header {
 // sendPart sends one part of a file. The header is held until the first bytes arrive. If a later
 // read fails, the server aborts the connection, because the declared length is not reached.
 func (cr *contentRequest) sendPart(a *hot.Response, r byteRange, status int, local bool) error {
+	if err := cr.checkAllowance(r.length); err != nil {
+		return err
+	}
 	begun := false
 	write := func(piece []byte) error {
 		if !begun {

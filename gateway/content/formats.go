@@ -2,6 +2,7 @@ package content
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -115,8 +116,11 @@ func (w *boxoWriter) WriteHeader(status int) {
 		if done {
 			return
 		}
-		if size, ok := parseDigits(h.Get("Content-Length")); ok && size <= largestBlock &&
-			cr.r.Method == http.MethodGet && cr.r.Header["Range"] != nil {
+		size, ok := parseDigits(h.Get("Content-Length"))
+		if w.err = cr.checkAllowance(cmp.Or(size, cr.tarSize)); w.err != nil {
+			return
+		}
+		if ok && size <= largestBlock && cr.r.Method == http.MethodGet && cr.r.Header["Range"] != nil {
 			w.whole = new(bytes.Buffer)
 			w.body = w.whole
 			return

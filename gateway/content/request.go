@@ -46,6 +46,7 @@ type contentRequest struct {
 	generation uint64 // of the cache, before anything was read
 	uncached   bool   // the response depends on more than its key, so the cache must not keep it
 	reserved   int64  // share of Handler.memory
+	tarSize    int64  // estimated; 0 for other formats
 	sent       outcome
 	timedOut   bool // a later block of the file has not arrived in time
 	sandboxed  bool // the response is the sandboxed form of a page

@@ -44,6 +44,9 @@ func (cr *contentRequest) zip(dir resolvedPath) error {
 	if done, err := cr.checkConditions(h); done {
 		return err
 	}
+	if err := cr.checkAllowance(declaredSize(dir.Node)); err != nil {
+		return err
+	}
 	cr.setHeader(h)
 	if cr.r.Method == http.MethodHead {
 		return nil

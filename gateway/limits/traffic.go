@@ -25,7 +25,7 @@ func (o *Options) ServeMetered(next http.Handler, w http.ResponseWriter, r *http
 	m.Waiter = m
 	defer m.End()
 	next.ServeHTTP(m, r)
-	if errors.Is(m.Err(), traffic.ErrSpent) {
+	if m.Refused() || errors.Is(m.Err(), traffic.ErrSpent) {
 		o.OnRefusal(KindTraffic)
 	}
 	m.Finish()

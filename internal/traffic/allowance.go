@@ -15,6 +15,7 @@ const (
 	month = 30 * 24 * time.Hour
 	// capacityShare is the part of the monthly bytes that the allowance holds: three days' worth.
 	capacityShare = 0.1
+	wholeRefill   = time.Duration(capacityShare * float64(month))
 )
 
 // Parts of the capacity.
@@ -132,7 +133,29 @@ func (a *allowance) untilAdmitted(c Class) time.Duration {
 	if !a.refuses(c) {
 		return 0
 	}
-	return time.Duration((a.used - a.admitsUpTo(c)) / a.capacity * capacityShare * float64(month))
+	return a.timeToRefill(a.used - a.admitsUpTo(c))
+}
+
+// untilLeft returns how long it takes until a class may take a number of bytes. It returns 0 if the
+// class may take them now, and wholeRefill if it never may.
+func (a *allowance) untilLeft(c Class, bytes float64) time.Duration {
+	if bytes <= float64(a.credit.Load()) {
+		return 0
+	}
+	a.lock()
+	defer a.unlock()
+	missing := a.used + bytes - a.sendsUpTo(c)
+	switch {
+	case missing <= 0 || a.capacity == 0:
+		return 0
+	case bytes > a.sendsUpTo(c):
+		return wholeRefill
+	}
+	return a.timeToRefill(missing)
+}
+
+func (a *allowance) timeToRefill(bytes float64) time.Duration {
+	return time.Duration(bytes / a.capacity * float64(wholeRefill))
 }
 
 func (a *allowance) takeCredit(n int) bool {

@@ -45,6 +45,7 @@ type Flow struct {
 	meter      *Meter
 	size       int64 // bytes taken, or expected if that is more
 	unrecorded int
+	block      *block // nil: the transfer is no raw block, or has begun without a rate
 }
 
 // Begin starts a transfer. It neither allocates nor checks the allowance.
@@ -69,7 +70,7 @@ func (f *Flow) Take(ctx context.Context, n int) error {
 		piece := min(n, f.meter.pieceUnder(l))
 		if l.Rate > 0 {
 			isLong := f.size+int64(n) > shortFlow
-			if err := f.meter.pacer.wait(ctx, f.Client, isLong, piece); err != nil {
+			if err := f.meter.pacer.wait(ctx, f.Client, isLong, f.block, piece); err != nil {
 				return err
 			}
 		}
@@ -102,6 +103,9 @@ func (f *Flow) TakeNow(n int) bool {
 
 func (f *Flow) count(n int) {
 	f.size += int64(n)
+	if f.block != nil {
+		f.block.left -= int64(n)
+	}
 	if f.unrecorded += n; f.unrecorded >= recordAfter {
 		f.End()
 	}

@@ -38,6 +38,8 @@ const (
 	maxPiecesPerSecond = 2000
 	// checkInterval is how often the meter looks whether its file or its tables are out of date.
 	checkInterval = time.Minute
+	// minRetry is the shortest time that a refused recipient should wait.
+	minRetry = time.Minute
 )
 
 // Limits are the settings of a meter. Zero turns a limit off.
@@ -144,7 +146,7 @@ func (m *Meter) Admits(c Class) bool {
 
 // RetryAfter returns how long a refused recipient of the class should wait, at least a minute.
 func (m *Meter) RetryAfter(c Class) time.Duration {
-	return max(time.Minute, m.allowance.untilAdmitted(c))
+	return max(minRetry, m.allowance.untilAdmitted(c))
 }
 
 // Piece returns how many bytes a sender should take and send at once, so that they leave evenly.

@@ -12,7 +12,8 @@ import (
 const burst = 200 * time.Millisecond
 
 // pacer hands out the rate piece by piece. Short and long transfers each get half of it while both
-// wait. Within each half the clients take turns, and so do the transfers of one client.
+// wait. Within each half the clients take turns, and so do the transfers of one client. Raw blocks
+// pass their turns on, so that they finish in order; see lane.recipient.
 type pacer struct {
 	waiting atomic.Int64 // pieces
 
@@ -28,6 +29,10 @@ type pacer struct {
 type lane struct {
 	turns   list.List // of *queue, the next client first
 	clients map[Client]*queue
+
+	sending int64     // the highest rank of a block that has got a piece
+	ranked  int64     // counts the blocks
+	scratch []*waiter // for recipient
 }
 
 // queue has the waiting pieces of one client.
@@ -39,6 +44,7 @@ type queue struct {
 
 type waiter struct {
 	size    int
+	block   *block // nil: the piece belongs to no raw block
 	granted chan struct{}
 	queue   *queue // nil after the grant
 	place   *list.Element
@@ -54,7 +60,7 @@ func (p *pacer) set(rate uint64) {
 }
 
 // wait returns when a piece may leave, or with the cause of ctx's end.
-func (p *pacer) wait(ctx context.Context, c Client, isLong bool, size int) error {
+func (p *pacer) wait(ctx context.Context, c Client, isLong bool, b *block, size int) error {
 	l := &p.short
 	if isLong {
 		l = &p.long
@@ -64,7 +70,7 @@ func (p *pacer) wait(ctx context.Context, c Client, isLong bool, size int) error
 		p.mu.Unlock()
 		return nil
 	}
-	w := l.add(c, size)
+	w := l.add(c, b, size)
 	p.grant()
 	p.mu.Unlock()
 	p.waiting.Add(1)
@@ -108,6 +114,10 @@ func (p *pacer) spend(size int) bool {
 // grant releases the pieces that are due, and sets the timer for the next one.
 func (p *pacer) grant() {
 	for !p.isEmpty() {
+		if p.rate > 0 && p.next.After(time.Now()) {
+			p.grantLater()
+			return
+		}
 		l, sign := &p.short, 1
 		switch {
 		case p.short.turns.Len() == 0:
@@ -118,13 +128,15 @@ func (p *pacer) grant() {
 			l, sign = &p.long, -1
 		}
 		q := l.turns.Front().Value.(*queue)
-		w := q.waiters.Front().Value.(*waiter)
-		if !p.spend(w.size) {
-			p.grantLater()
-			return
-		}
+		turn := q.waiters.Front()
+		w := l.recipient(turn.Value.(*waiter), p.rate)
+		p.spend(w.size)
 		p.lead += sign * w.size
+		if w.block != nil {
+			l.sending = max(l.sending, w.block.rank)
+		}
 		l.turns.MoveToBack(q.turn)
+		q.waiters.MoveToBack(turn)
 		l.remove(w)
 		close(w.granted)
 	}
@@ -142,7 +154,7 @@ func (p *pacer) grantLater() {
 	})
 }
 
-func (l *lane) add(c Client, size int) *waiter {
+func (l *lane) add(c Client, b *block, size int) *waiter {
 	q := l.clients[c]
 	if q == nil {
 		if l.clients == nil {
@@ -152,7 +164,10 @@ func (l *lane) add(c Client, size int) *waiter {
 		q.turn = l.turns.PushBack(q)
 		l.clients[c] = q
 	}
-	w := &waiter{size: size, granted: make(chan struct{}), queue: q}
+	if b != nil && b.rank == 0 {
+		l.rank(b, q)
+	}
+	w := &waiter{size: size, block: b, granted: make(chan struct{}), queue: q}
 	w.place = q.waiters.PushBack(w)
 	return w
 }

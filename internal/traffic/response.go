@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/underlay/underlay/internal/httpserver"
 )
@@ -30,6 +31,7 @@ type Response struct {
 	hasHeader bool
 	owed      int   // bytes of the header, which are taken with the first piece
 	buffered  bool  // the server may hold back written bytes
+	refused   bool  // by CheckDownload
 	err       error // of the flow; all later output is dropped
 }
 
@@ -48,10 +50,15 @@ func (r *Response) countHeader() {
 	for name, values := range r.Header() {
 		for _, value := range values {
 			r.owed += len(name) + len(value) + len(": \r\n")
-			if name == "Content-Length" && r.Request.Method != http.MethodHead {
-				size, _ := strconv.ParseInt(value, 10, 64) // 0 is an unknown size
-				r.Expect(size)
-			}
+		}
+	}
+	length := r.Header()["Content-Length"]
+	if len(length) > 0 && r.Request.Method != http.MethodHead {
+		size, _ := strconv.ParseInt(length[0], 10, 64) // 0 is an unknown size
+		size += int64(r.owed)
+		r.Expect(size)
+		if kind := r.Header()["Content-Type"]; len(kind) > 0 && kind[0] == blockType {
+			r.expectBlock(size)
 		}
 	}
 }
@@ -120,7 +127,9 @@ func (r *Response) Finish() {
 }
 
 // SetRetryHeader sets the header of a refusal, whose status is 429.
-func (m *Meter) SetRetryHeader(h http.Header, c Class) {
-	h.Set("Retry-After", strconv.Itoa(int(math.Ceil(m.RetryAfter(c).Seconds()))))
+func (m *Meter) SetRetryHeader(h http.Header, c Class) { setRetryHeader(h, m.RetryAfter(c)) }
+
+func setRetryHeader(h http.Header, wait time.Duration) {
+	h.Set("Retry-After", strconv.Itoa(int(math.Ceil(max(wait, minRetry).Seconds()))))
 	h.Set("Cache-Control", "no-store")
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/traffic"
 )
 
 // leaderTimeout bounds the wait for the leader. An election takes about a second.
@@ -79,6 +80,10 @@ func Send(w http.ResponseWriter, r *http.Request, b *buckets.Bucket, o buckets.O
 	if err != nil {
 		h.Set("Content-Range", fmt.Sprintf("bytes */%d", o.Size))
 		http.Error(w, "the range is outside the object", http.StatusRequestedRangeNotSatisfiable)
+		return nil
+	}
+	if err := traffic.CheckDownload(w, length); err != nil {
+		http.Error(w, err.Error(), http.StatusTooManyRequests)
 		return nil
 	}
 	content := io.ReadCloser(http.NoBody)
