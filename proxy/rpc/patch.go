@@ -41,7 +41,9 @@ var patchCommands = sync.OnceFunc(func() {
 	peering := swarm.Subcommands["peering"]
 	patch(swarm, "disconnect", guardConnections(swarm.Subcommands["disconnect"].Run))
 	patch(peering, "rm", guardPeering(peering.Subcommands["rm"].Run))
-	patch(p2p, "listen", guardProtocols(p2p.Subcommands["listen"].Run))
+	patch(p2p, "listen", keepAlive(guardProtocols(p2p.Subcommands["listen"].Run)))
+	patch(p2p, "forward", keepAlive(p2p.Subcommands["forward"].Run))
+	patch(corecommands.PubsubCmd, "sub", keepAlive(corecommands.PubsubSubCmd.Run))
 	patch(files, "chroot", refuseChroot)
 	files.Subcommands["chroot"].NoRemote = false
 	useRequestEnvironment(corecommands.Root, make(map[*cmds.Command]bool))
