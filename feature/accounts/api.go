@@ -37,7 +37,7 @@ func (g *Guard) routes() []access.Route {
 		{Pattern: "GET /access/accounts", Handle: fault.List(ok(g.accounts))},
 		{Pattern: "PUT /access/accounts/{id}", Handle: ok(withBody(g.changeAccount))},
 		{Pattern: "POST /access/accounts/{id}/give", Handle: ok(withBody(g.give))},
-		{Pattern: "GET /access/usage", Handle: ok(g.usage)},
+		{Pattern: "GET /access/usage", Handle: fault.List(ok(g.usage))},
 		{Pattern: "GET /access/tenants", Handle: ok(g.tenants)},
 		{Pattern: "PUT /access/tenants", Handle: ok(withBody(g.setTenants))},
 	}...)

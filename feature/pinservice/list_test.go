@@ -118,7 +118,7 @@ func TestFilters(t *testing.T) {
 			"name=file&match=partial&status=queued": 1,
 			`meta={"odd":"true"}`:                   6, `meta={"odd":"true","n":"3"}`: 1,
 			`meta={"odd":"true"}&status=pinned`: 4, `meta={"none":""}`: 0,
-			"meta[odd]=true": 6, "meta[odd]=true&meta[n]=3": 1, "meta[odd]=": 0,
+			"meta[odd]=true": 6, "meta[odd]=true&meta[n]=3": 1, "meta[odd]=": 0, "meta[key]=a": 0,
 			`meta={"odd":"true"}&meta[n]=2`: 0,
 			"meta={}":                       12,
 			"cid=" + cidOf(t, 1).String():   1,

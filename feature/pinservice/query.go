@@ -26,9 +26,9 @@ const (
 	defaultLimit = 10
 )
 
-// filters lists the parameters of GET /pins.
+// filters lists the specification's parameters of GET /pins.
 func filters() []string {
-	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta", "meta[KEY]"}
+	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta"}
 }
 
 // parameters lists the parameters whose misspellings are refused.
@@ -74,8 +74,14 @@ func listParam(q url.Values, name string) []string {
 	return strings.Split(strings.Join(q[name], ","), ",")
 }
 
+// emptyFilter is the reason for refusing a filter whose value a program has left unset.
+const emptyFilter = "is empty; to list all requests, leave it out"
+
 func (pq *query) parseCids(q url.Values) error {
 	cids := listParam(q, "cid")
+	if len(cids) == 0 && q.Has("cid") {
+		return badField("cid", emptyFilter)
+	}
 	if len(cids) > maxCids {
 		return badField("cid", "%d CIDs, at most %d", len(cids), maxCids)
 	}
@@ -113,6 +119,8 @@ func (pq *query) parseName(q url.Values) error {
 	}
 	if name != "" {
 		pq.name = match
+	} else if q.Has("name") && !strings.HasSuffix(q.Get("match"), "partial") {
+		return badField("name", emptyFilter)
 	}
 	return nil
 }

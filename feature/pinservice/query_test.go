@@ -102,6 +102,7 @@ func TestBadQueries(t *testing.T) {
 		`meta={"a":1}`:  "meta",
 		`meta={"a":{}}`: "meta", "meta=null": "meta",
 		`meta={"a":"b"}&meta[a]=c`: "meta", "cid=&cid=" + c: "cid",
+		"cid=": "cid", "name=": "name", "name=&match=iexact": "name",
 	} {
 		if q, err := parseQuery(mustValues(t, query)); err == nil ||
 			!strings.HasPrefix(err.Error(), field+": ") {

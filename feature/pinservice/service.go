@@ -84,7 +84,7 @@ func (s *Service) routes() []access.Route {
 		Frequent: true}
 	return []access.Route{
 		{Pattern: "GET /psa/pins", Row: read,
-			Handle: fault.List(fault.JSON(http.StatusOK, s.getPins), filters()...)},
+			Handle: fault.List(fault.JSON(http.StatusOK, s.getPins), append(filters(), "meta[KEY]")...)},
 		{Pattern: "POST /psa/pins", Row: write, Handle: fault.JSON(http.StatusAccepted, s.postPin)},
 		{Pattern: "GET /psa/pins/{id}", Row: read, Handle: fault.JSON(http.StatusOK, s.getPin)},
 		{Pattern: "POST /psa/pins/{id}", Row: write, Handle: s.onChange(s.postReplacement)},

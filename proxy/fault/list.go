@@ -29,23 +29,29 @@ func isFilter(name string) bool {
 		human.Misspelled(name, filters()) != ""
 }
 
-// List returns the handler of a list that applies only the given filters. It refuses all others,
-// because a client that deletes the results of an ignored filter deletes everything. KEY in a
-// filter stands for any text.
+// CheckFilters refuses all filters of a list but the applied ones, because a client that deletes
+// the results of an ignored filter deletes everything. KEY in a filter stands for any text.
+func CheckFilters(r *http.Request, applied ...string) error {
+	for _, name := range slices.Sorted(maps.Keys(r.URL.Query())) {
+		matches := func(filter string) bool {
+			prefix, suffix, hasKey := strings.Cut(filter, "KEY")
+			return name == filter ||
+				hasKey && strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
+		}
+		if !slices.ContainsFunc(applied, matches) && isFilter(name) {
+			return Errorf(http.StatusBadRequest, "parameter %.40q invalid: this list does not apply it, "+
+				"so leave it out; its filters are: %s", name, cmp.Or(strings.Join(applied, ", "), "none"))
+		}
+	}
+	return nil
+}
+
+// List adds [CheckFilters] to the handler of a list.
 func List(next Handler, applied ...string) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		for _, name := range slices.Sorted(maps.Keys(r.URL.Query())) {
-			matches := func(filter string) bool {
-				prefix, suffix, hasKey := strings.Cut(filter, "KEY")
-				return name == filter ||
-					hasKey && strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
-			}
-			if !slices.ContainsFunc(applied, matches) && isFilter(name) {
-				w.Header().Del(WarningHeader) // it would call the parameter ignored
-				return Errorf(http.StatusBadRequest, "parameter %.40q invalid: this list does not "+
-					"apply it, so leave it out; its filters are: %s", name,
-					cmp.Or(strings.Join(applied, ", "), "none"))
-			}
+		if err := CheckFilters(r, applied...); err != nil {
+			w.Header().Del(WarningHeader) // it would call the parameter ignored
+			return err
 		}
 		return next(w, r)
 	}

@@ -103,10 +103,15 @@ func optionsOfCommands() map[string][]string {
 }
 
 // checkOptions refuses misspelled options, which kubo ignores: with cid_version=1 it would add a
-// file as version 0.
+// file as version 0. The list of pins also refuses the filters of the other APIs.
 func checkOptions(known map[string][]string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := fault.CheckNames(r, known[commandOf(r)]); err != nil {
+		command := commandOf(r)
+		err := fault.CheckNames(r, known[command])
+		if err == nil && command == "pin/ls" {
+			err = fault.CheckFilters(r, "name", "type", "local")
+		}
+		if err != nil {
 			writeFailure(w, err)
 			return
 		}

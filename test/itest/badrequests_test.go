@@ -190,7 +190,7 @@ func listRequests(kept string) (all []badRequest) {
 		"GET /names/x/history", "GET /names/x/domains", "GET /names/x/blocks", "GET /history/names",
 		"GET /certificates", "GET /mirrors", "GET /lists", "GET /buckets", "GET /access/directory",
 		"GET /access/accounts", "GET /access/tokens", "GET /access/users", "GET /access/s3keys",
-		"GET /access/gatewaykeys",
+		"GET /access/gatewaykeys", "GET /access/usage", "POST /api/v0/pin/ls",
 	}
 	for _, list := range lists {
 		method, path, _ := strings.Cut(list, " ")
