@@ -32,12 +32,15 @@ func auditExceptions() []auditException {
 			POST /add, POST /ui/add, POST /ui/pins/{cid}/mend, add, add with nocopy, block/put,
 			dag/import, dag/put, object/new, object/put, object/patch/add-link,
 			object/patch/append-data, object/patch/rm-link, object/patch/set-data`},
+		{reason: "a link is not stored; the event of its upload names its credential", names: `
+			POST /psa/uploads/links`},
 		{reason: "it only reads; its body may have the key of a bucket", names: `
 			POST /backups/snapshots`},
 		{reason: "they retry, check or move copies, and change no claim", names: `
 			POST /pins/recover, POST /pins/{hash}/recover, POST /pins/rebalance, POST /ipfs/verify,
 			POST /ui/retry, POST /ui/pins/{cid}/recover, repo/verify`},
-		{reason: "they remove only unreferenced blocks", names: `POST /ipfs/gc, block/rm, repo/gc`},
+		{reason: "they remove only unreferenced blocks", names: `
+			POST /ipfs/gc, POST /ipfs/erase, block/rm, repo/gc`},
 		{reason: "it removes only unreferenced blocks", names: `POST /ui/admin/collect`, marked: true},
 		{reason: "they change nothing", names: `
 			POST /names/{name}/check,

@@ -45,9 +45,12 @@ paths:
       operationId: status
       summary: >-
         List the status of pins on every peer, ordered by CID, or by the selected name or metadata.
-      description: IPFS Cluster's parameters `filter`, `cids` and `local` work too.
+      description: >-
+        IPFS Cluster's parameters `filter`, `cids` and `local` work too. The last two refuse a
+        selection by name or metadata, and pages.
       parameters:
         - { name: all-peers, in: query, description: "With `filter`, also include the peers that do not match.", schema: { type: boolean } }
+        - $ref: "#/components/parameters/PinName"
         - $ref: "#/components/parameters/NamePrefix"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/After"
@@ -85,6 +88,7 @@ paths:
       summary: List pins with their options and holders.
       description: IPFS Cluster's parameter `filter` works too.
       parameters:
+        - $ref: "#/components/parameters/PinName"
         - $ref: "#/components/parameters/NamePrefix"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/After"
@@ -357,6 +361,78 @@ paths:
           content:
             application/x-ndjson: { schema: { type: object } }
         "503": { $ref: "#/components/responses/Error" }
+  /psa/uploads:
+    servers:
+      - url: http://127.0.0.1:9095
+    post:
+      operationId: upload
+      summary: Store one file as a request of the pinning service.
+      description: >-
+        Each parameter `meta-KEY` is an item of the request's metadata. docs/reference/uploads.md
+        has the other statuses.
+      parameters:
+        - { name: name, in: query, description: "The name of the request; by default that of the file.", schema: { type: string, maxLength: 255 } }
+      requestBody:
+        required: true
+        content:
+          multipart/form-data: { schema: { type: object, properties: { file: { type: string, format: binary } } } }
+      responses:
+        "200":
+          description: Enough peers hold the file.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [requestid, status, created, pin, delegates]
+                additionalProperties: false
+                properties:
+                  requestid: { type: string }
+                  status: { type: string, enum: [pinned] }
+                  created: { type: string, format: date-time }
+                  delegates: { type: array, maxItems: 0, items: { type: string } }
+                  pin:
+                    type: object
+                    required: [cid, name, meta]
+                    additionalProperties: false
+                    properties:
+                      cid: { type: string }
+                      name: { type: string }
+                      meta: { type: object, description: "The given items, and `upload_size` and `upload_type`.", additionalProperties: { type: string } }
+        "400": { $ref: "#/components/responses/PinningError" }
+        "409": { $ref: "#/components/responses/PinningError" }
+        "451": { $ref: "#/components/responses/PinningError" }
+  /psa/uploads/links:
+    servers:
+      - url: http://127.0.0.1:9095
+    post:
+      operationId: createUploadLink
+      summary: Make a link to the gateway with which anybody can upload one file.
+      description: The link takes the body of /psa/uploads, and has its response.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                expires: { type: string, default: 10m, description: "The lifetime, at most 24h." }
+                max_bytes: { type: integer, minimum: 1, default: 10000000 }
+                types: { type: array, minItems: 1, items: { type: string }, description: "Media types, or families such as `image/*`; by default all." }
+                meta: { type: object, additionalProperties: { type: string } }
+      responses:
+        "200":
+          description: The link.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [url, expires]
+                additionalProperties: false
+                properties:
+                  url: { type: string }
+                  expires: { type: string, format: date-time }
+        "400": { $ref: "#/components/responses/PinningError" }
+        "409": { $ref: "#/components/responses/PinningError" }
   /lists:
     get:
       operationId: listPublishedLists
@@ -1082,6 +1158,41 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /ipfs/erase:
+    post:
+      operationId: erase
+      summary: >-
+        Collect garbage on all members, and rewrite their local packs that have removed blocks. It
+        fails with 409 until the upgrade is finished.
+      parameters:
+        - { name: local, in: query, schema: { type: boolean }, description: Only on this peer. }
+      responses:
+        "200":
+          description: The result of each member.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [peers]
+                additionalProperties: false
+                properties:
+                  backups_until: { type: string, format: date-time, description: "About when the present snapshots expire, by this peer's settings, if a later one is complete. Absent without scheduled backups." }
+                  peers:
+                    type: array
+                    items:
+                      type: object
+                      required: [peer, name, rewritten]
+                      additionalProperties: false
+                      properties:
+                        peer: { type: string }
+                        name: { type: string }
+                        removed: { type: array, items: { type: string }, description: The CIDs of the collected blocks. }
+                        rewritten: { type: integer, description: The number of rewritten packs. }
+                        cold_until: { type: string, format: date-time, description: About when the cold objects that are mostly waste will be deleted. }
+                        error: { type: string, description: Why the member's disk may still have unreferenced blocks. }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
   /ipfs/verify:
     post:
       operationId: verify
@@ -1534,6 +1645,15 @@ paths:
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
+  /access/usage:
+    get:
+      operationId: accountUsage
+      summary: Count the pins and bytes of all accounts. The peer reads all pins for that.
+      responses:
+        "200":
+          description: The accounts, the largest first.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/AccountUsage" } } }
   /access/tenants:
     get:
       operationId: tenants
@@ -1661,6 +1781,11 @@ components:
       in: query
       description: Restore only the pin of this CID.
       schema: { type: string }
+    PinName:
+      name: name
+      in: query
+      description: The whole name.
+      schema: { type: string, minLength: 1 }
     NamePrefix:
       name: name-prefix
       in: query
@@ -1698,6 +1823,15 @@ components:
       description: The request has failed. With status 504 it may still have taken effect.
       content:
         application/json: { schema: { $ref: "#/components/schemas/Error" } }
+    PinningError:
+      description: The request has failed. The error has the form of the pinning service.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [error]
+            properties:
+              error: { type: object, required: [reason], properties: { reason: { type: string }, details: { type: string } } }
   schemas:
     Name:
       type: object
@@ -2373,7 +2507,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic, cold] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, names, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors, traffic, cold] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -2716,6 +2850,18 @@ components:
         max_pins: { type: integer }
         max_bytes: { type: integer }
         used: { $ref: "#/components/schemas/Usage" }
+    AccountUsage:
+      type: object
+      required: [id, name, pins, bytes, unmeasured, file_bytes]
+      additionalProperties: false
+      properties:
+        id: { type: string }
+        name: { type: string }
+        pins: { type: integer, description: "Includes the pins of pinning requests, names, objects and mirrors." }
+        bytes: { type: integer, description: The approximate size of one copy of the measured pins. }
+        unmeasured: { type: integer, description: The number of pins of unknown size. }
+        file_bytes: { type: integer, description: "The approximate size of the account's `ipfs files`." }
+        files_unmeasured: { type: boolean, description: The size of the files is unknown. }
     Given:
       type: object
       required: [from, to, moved]

@@ -67,6 +67,8 @@ type Server struct {
 	grace    time.Duration
 	log      *slog.Logger
 
+	announced atomic.Bool // see noteAnnouncement
+
 	base           context.Context // parent of all requests; ends after their connections
 	cancelRequests context.CancelFunc
 	closing        context.Context // ends with Close
@@ -88,7 +90,7 @@ func New(l net.Listener, o Options) *Server {
 	}
 	s.base, s.cancelRequests = context.WithCancel(context.Background())
 	s.closing, s.close = context.WithCancel(context.Background())
-	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Stalls.wrap(o.Handler))))
+	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Stalls.Wrap(o.Handler))))
 	configure := func() *http.Server { return s.configure(o, handler) }
 	s.hijacked = &hijackedConns{configure: configure, conns: s.conns, http2: o.ClearHTTP2,
 		tunnels: o.Tunnels, servers: make(map[*http.Server]bool)}
@@ -147,6 +149,7 @@ func (s *Server) onConnection(next http.Handler) http.Handler {
 			c.slot.addHandlers(1)
 			defer c.slot.addHandlers(-1)
 		}
+		s.noteAnnouncement(r)
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
 		}
@@ -190,6 +193,7 @@ func (s *Server) Serve(ctx context.Context) error {
 func (s *Server) drain(accepting <-chan struct{}) {
 	ctx, cancel := context.WithTimeout(s.closing, s.grace)
 	defer cancel()
+	s.awaitAnnounced(ctx)
 	began := time.Now()
 	s.draining.Store(true)
 	if err := s.listener.end(); err != nil && !errors.Is(err, net.ErrClosed) {

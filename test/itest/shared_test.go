@@ -102,6 +102,7 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"TimesInAllForms", testTimesInAllForms},
 		{"UnusableSettings", testUnusableSettings},
 		{"BadStarts", testBadStarts},
+		{"WaysToUpload", testWaysToUpload},
 		{"MirrorCommands", testMirrorCommands},
 		{"LeadByCommand", testLeadByCommand},
 	})
@@ -130,6 +131,7 @@ func TestRequestsOnASharedCluster(t *testing.T) {
 		{"PinRemoteOfKubo", testPinRemoteOfKubo}, // first
 		{"BadRequests", testBadRequests},
 		{"LimitsOfInputs", testLimitsOfInputs},
+		{"UploadLinkWorksOnce", testUploadLinkWorksOnce},
 		{"APeerIsAddressedThroughTheBalancer", testAPeerIsAddressedThroughTheBalancer}, // last
 	})
 }
