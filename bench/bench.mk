@@ -15,10 +15,9 @@ bench-attack: build ## print the latency of a good client before and during atta
 	UNDERLAY_FAULT=1 go test -run '^$$' -bench Attack -benchtime 1x -timeout 30m ./test/itest
 
 # Comparisons with other software. The values in parentheses are the defaults.
+bench-everyday: ## compare one peer and three peers with one kubo, through every interface (BENCH_ROUNDS=3; bench/README.md has more)
 bench-pins: ## compare pins with the stock three peers (BENCH_PINS=10000 BENCH_ROUNDS=3 BENCH_KILLS=5)
 bench-rpc: ## compare add, pin/add and cat through a balancer with the stock three peers (BENCH_ROUNDS=3)
-bench-names: ## compare keys and names with a plain single kubo (BENCH_ROUNDS=5)
-bench-files: ## compare the files commands through three peers with a plain single kubo (BENCH_ROUNDS=1)
 bench-gateway: ## compare the gateway with a bare net/http server, nginx and a plain kubo, and a website with nginx and Caddy (BENCH_ROUNDS=5)
 bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
 bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_ROUNDS=3)
@@ -28,7 +27,7 @@ bench-join: ## what it costs a peer to join a cluster with many pins (BENCH_PINS
 bench-previous: ## compare writes, failovers and idle peers with the previous release (BENCH_ROUNDS=5)
 bench-internet: ## compare fetching and serving at a distance with a plain kubo and the previous release (BENCH_ROUNDS=3; bench/README.md has more)
 bench-grow bench-drain bench-size bench-join bench-previous bench-internet \
-bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
+bench-everyday bench-pins bench-rpc bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
 bench-s3: build ## compare S3 with MinIO, Garage and the previous release, and private buckets with those on IPFS (BENCH_ROUNDS=5)

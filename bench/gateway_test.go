@@ -22,7 +22,7 @@ import (
 const bareServerPackage = "github.com/underlay/underlay/bench/bareserver"
 
 // workVariable limits BenchmarkGateway to the kinds of work with this prefix. For BenchmarkSize it
-// is a list, and so it is for BenchmarkInternet.
+// is a list, and so it is for BenchmarkInternet. For BenchmarkEveryday it is a pattern.
 const workVariable = "BENCH_WORK"
 
 // gatewayRunTime is the length of a measurement.
@@ -122,7 +122,7 @@ func startWebServers(b *testing.B, files map[string][]byte) []webServer {
 	servers := []webServer{
 		startBareServer(b, dir),
 		startNginx(b, dir, false),
-		{name: "kubo", address: hostPort(b, plainKubo.gateway),
+		{name: "kubo", address: hostPort(b, plainKubo.hosts[0].gateway),
 			pids: func() []int { return plainKubo.hosts[0].pids }},
 	}
 	for i, paths := range []map[string]string{plain, plain, plainKubo.addAll(b, files)} {

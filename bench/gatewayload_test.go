@@ -48,13 +48,12 @@ func fetch(b *testing.B, address string, connections int, all []fetchSpec,
 	until := began.Add(howLong)
 	for range connections {
 		g.Go(func() error {
-			conn, err := net.Dial("tcp", address)
+			c, err := dialRaw(address, 4<<10)
 			if err != nil {
 				return err
 			}
-			defer conn.Close()
-			c := &rawClient{conn: conn, in: bufio.NewReaderSize(conn, 4<<10),
-				buffer: make([]byte, 256<<10)}
+			defer c.conn.Close()
+			c.buffer = make([]byte, 256<<10)
 			for i := 0; ; i++ {
 				f := all[i%len(all)]
 				if err := c.roundTrip(f); err != nil {
@@ -82,6 +81,15 @@ type rawClient struct {
 	in      *bufio.Reader
 	request []byte
 	buffer  []byte
+}
+
+// dialRaw connects to host:port, with a read buffer of this size.
+func dialRaw(address string, buffered int) (*rawClient, error) {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return &rawClient{conn: conn, in: bufio.NewReaderSize(conn, buffered)}, nil
 }
 
 // roundTrip sends one request and checks the response.

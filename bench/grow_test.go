@@ -34,8 +34,7 @@ func startTwoCopies(b *testing.B, peers int) twoCopies {
 	c := twoCopies{Cluster: itest.Start(b, "--peers", strconv.Itoa(peers)),
 		side: &side{name: "underlay", client: newClient()}}
 	for _, p := range c.Peers {
-		c.side.hosts = append(c.side.hosts, &host{rest: p.REST, rpc: p.API, api: p.API,
-			pids: []int{p.PID}})
+		c.side.hosts = append(c.side.hosts, hostOf(p))
 	}
 	var err error
 	c.api, err = client.New(client.Options{URL: c.Peers[0].API})

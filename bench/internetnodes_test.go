@@ -59,7 +59,7 @@ func startOutsideNode(b *testing.B) *outsideNode {
 	testkit.Must(b, json.Unmarshal(body, &self))
 	return &outsideNode{side: s, relay: relay,
 		relayedSwarm:   itest.Multiaddr("http://"+announce) + "/p2p/" + self.ID,
-		relayedGateway: "http://" + relay.Forward(b, hostPort(b, s.gateway))}
+		relayedGateway: "http://" + relay.Forward(b, hostPort(b, s.hosts[0].gateway))}
 }
 
 // multiaddrList returns host:port as a list of addresses in kubo's settings.
@@ -136,8 +136,7 @@ func (t *trial) startPeers(flags ...[]string) *side {
 	s := &side{name: t.cell.side, client: newClient()}
 	for i := range flags {
 		p := cluster.Join(fmt.Sprint("peer", i+1), flags[i]...)
-		s.hosts = append(s.hosts, &host{rest: p.REST, rpc: p.API, api: p.API, pids: []int{p.PID}})
+		s.hosts = append(s.hosts, hostOf(p))
 	}
-	s.gateway = cluster.Peers[0].Gateway
 	return s
 }

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"archive/tar"
 	"archive/zip"
 	"bytes"
 	"crypto/sha256"
@@ -9,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"strings"
 
 	"github.com/ipfs/go-cid"
 
@@ -80,7 +77,7 @@ func readBurst(t *trial) {
 	}
 	t.timed(func() {
 		load(t.b, t.fetcher, 128, cids, func(_ int, file string) error {
-			got, err := t.fetcher.request(http.MethodGet, t.fetcher.gateway+"/ipfs/"+file)
+			got, err := t.fetcher.request(http.MethodGet, t.fetcher.hosts[0].gateway+"/ipfs/"+file)
 			if err == nil && !bytes.Equal(got, want[file]) {
 				err = fmt.Errorf("read %s: %w", file, errWrongBytes)
 			}
@@ -104,7 +101,7 @@ type responseCheck func(t *trial, got []byte, request func(*side) []byte)
 func gatewayRead(suffix string, check responseCheck) func(*trial) {
 	return func(t *trial) {
 		timeRead(t, check, func(s *side) []byte {
-			return t.body(s.client.Get(s.gateway + "/ipfs/" + t.root + suffix))
+			return t.body(s.client.Get(s.hosts[0].gateway + "/ipfs/" + t.root + suffix))
 		})
 	}
 }
@@ -138,15 +135,8 @@ func checkListing(t *trial, got []byte, _ func(*side) []byte) {
 }
 
 func checkTAR(t *trial, got []byte, _ func(*side) []byte) {
-	files := make(map[string][]byte)
-	archive := tar.NewReader(bytes.NewReader(got))
-	for entry, err := archive.Next(); !errors.Is(err, io.EOF); entry, err = archive.Next() {
-		testkit.Must(t.b, err)
-		if entry.Typeflag == tar.TypeReg {
-			unpack(t, files, entry.Name, archive)
-		}
-	}
-	checkUnpacked(t, files)
+	_, err := archiveOf(t.content.files)(got)
+	testkit.Must(t.b, err)
 }
 
 func checkZIP(t *trial, got []byte, _ func(*side) []byte) {
@@ -157,21 +147,9 @@ func checkZIP(t *trial, got []byte, _ func(*side) []byte) {
 		if entry.Mode().IsRegular() {
 			file, err := entry.Open()
 			testkit.Must(t.b, err)
-			unpack(t, files, entry.Name, file)
-			file.Close()
+			files[entry.Name], err = io.ReadAll(file)
+			testkit.Must(t.b, errors.Join(err, file.Close()))
 		}
 	}
-	checkUnpacked(t, files)
-}
-
-func unpack(t *trial, files map[string][]byte, name string, file io.Reader) {
-	data, err := io.ReadAll(file)
-	testkit.Must(t.b, err)
-	files[strings.TrimPrefix(name, t.root+"/")] = data
-}
-
-func checkUnpacked(t *trial, files map[string][]byte) {
-	if !maps.EqualFunc(files, t.content.files, bytes.Equal) {
-		t.b.Fatalf("the archive's %d files differ from the %d added", len(files), len(t.content.files))
-	}
+	testkit.Must(t.b, sameFiles(files, t.content.files))
 }

@@ -36,8 +36,7 @@ func sideOf(b *testing.B, cluster *itest.Cluster, existing []string) *side {
 	o := &ourCluster{b: b, cluster: cluster}
 	o.side = &side{name: "underlay", control: o, startup: o.cluster.Startup, client: newClient()}
 	for _, p := range o.cluster.Peers {
-		o.side.hosts = append(o.side.hosts, &host{rest: p.REST, rpc: p.API, api: p.API,
-			pids: []int{p.PID}})
+		o.side.hosts = append(o.side.hosts, hostOf(p))
 	}
 	began := time.Now()
 	if err := o.bulk(0, "pin", existing); err != nil {
@@ -49,6 +48,11 @@ func sideOf(b *testing.B, cluster *itest.Cluster, existing []string) *side {
 		len(existing), accepted.Seconds(), time.Since(began).Seconds())
 	o.side.existing = existing
 	return o.side
+}
+
+func hostOf(p *itest.Peer) *host {
+	return &host{rest: p.REST, rpc: p.API, api: p.API, gateway: p.Gateway, s3: p.S3,
+		pids: []int{p.PID}}
 }
 
 func (o *ourCluster) kill(host int) { o.cluster.Kill(o.cluster.Peers[host]) }

@@ -11,28 +11,21 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/underlay/underlay/test/testkit"
 )
-
-// clockTick is the unit of process times in /proc on Linux.
-const clockTick = 10 * time.Millisecond
 
 // cpuTime returns the processor time of the processes so far, user and system time together.
 func cpuTime(b *testing.B, pids []int) time.Duration {
 	b.Helper()
 	var sum time.Duration
 	for _, pid := range pids {
-		raw := testkit.ReadFile(b, fmt.Sprintf("/proc/%d/stat", pid))
-		// Skip the command's name in parentheses, which may have spaces. The times are fields 14 and 15.
-		_, rest, _ := bytes.Cut(raw, []byte(") "))
-		fields := strings.Fields(string(rest))
-		for _, field := range fields[11:13] {
-			ticks, err := strconv.Atoi(field)
-			if err != nil {
-				b.Fatal(err)
-			}
-			sum += time.Duration(ticks) * clockTick
-		}
+		// This is the result of clock_getcpuclockid on Linux. /proc counts only in steps of 10 ms.
+		clock := int32(^pid<<3 | 2)
+		var used unix.Timespec
+		testkit.Must(b, unix.ClockGettime(clock, &used))
+		sum += time.Duration(used.Nano())
 	}
 	return sum
 }

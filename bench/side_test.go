@@ -14,10 +14,11 @@ import (
 
 // host has an IPFS node and a cluster peer, in one process or two.
 type host struct {
-	rest string // URL of the cluster's REST API
-	rpc  string // URL of the node's RPC API
-	api  string // URL of the RPC API that acts on the cluster; on our side the same as rpc
-	pids []int
+	rest        string // URL of the cluster's REST API
+	rpc         string // URL of the node's RPC API
+	api         string // URL of the RPC API that acts on the cluster; on our side the same as rpc
+	gateway, s3 string // URLs; empty if they are not measured
+	pids        []int
 }
 
 // side is one of the compared systems. Methods take the index of a host.
@@ -30,7 +31,6 @@ type side struct {
 	control
 	existing []string // CIDs of the existing pins, at least one
 	balancer string   // URL of the balancer in front of the hosts; empty without one
-	gateway  string   // URL of the first host's gateway; empty if it is not measured
 }
 
 // control starts and ends the processes of a side. start does not wait until the host is ready; the
@@ -75,6 +75,15 @@ func (s *side) request(method, url string) ([]byte, error) {
 		return nil, fmt.Errorf("%s %s: %w %d: %s", method, url, errStatus, resp.StatusCode, body)
 	}
 	return body, nil
+}
+
+// command runs a command on a host, with parameters in the form name=value.
+func (s *side) command(host int, command string, params ...string) ([]byte, error) {
+	query := ""
+	for _, p := range params {
+		query += "&" + p
+	}
+	return s.request(http.MethodPost, s.hosts[host].rpc+"/api/v0/"+command+"?"+query)
 }
 
 func (s *side) pin(host int, cid string) error {

@@ -53,6 +53,22 @@ func startStock(b *testing.B, existing []string) *side {
 	return s.side
 }
 
+// startPlainKubo starts a single kubo with default settings and without other nodes.
+func startPlainKubo(b *testing.B) *side {
+	b.Helper()
+	h := stock.New(b, 1).Hosts[0]
+	h.InitKubo()
+	return runKubo(h)
+}
+
+// runKubo starts the kubo of a host that has a repository.
+func runKubo(h *stock.Host) *side {
+	h.StartKubo()
+	h.AwaitKubo()
+	return &side{name: "stock", client: newClient(),
+		hosts: []*host{{rpc: h.RPC(), gateway: h.Gateway(), pids: []int{h.Kubo.PID()}}}}
+}
+
 func (s *stockCluster) start(host int) {
 	s.cluster.Hosts[host].StartKubo()
 	s.startCluster(host)

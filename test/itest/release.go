@@ -15,6 +15,12 @@ func StartRelease(t testing.TB, release string, args ...string) *Cluster {
 	return startProgram(t, releaseProgram(t, release), nil, args...)
 }
 
+// StartProgram is Start with the program at a path.
+func StartProgram(t testing.TB, program string, args ...string) *Cluster {
+	t.Helper()
+	return startProgram(t, program, nil, args...)
+}
+
 // Previous returns the path of the previous release's program.
 func Previous(t testing.TB) string { t.Helper(); return releaseProgram(t, releases.Previous) }
 
