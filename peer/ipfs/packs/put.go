@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
+	pool "github.com/libp2p/go-buffer-pool"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
@@ -120,7 +121,7 @@ func (s *Store) hasAll(class Class, blocks []Block) bool {
 }
 
 // putAbsent stores the blocks that the index does not have, and returns the locations of the
-// others.
+// others. It records the use of those in the same write.
 func (s *Store) putAbsent(class Class, blocks []Block,
 	sums []uint32) (here map[int]location, err error) {
 	err = s.edit(func(b batch) error {
@@ -133,7 +134,9 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 				if here == nil {
 					here = make(map[int]location)
 				}
-				here[i] = at
+				if here[i], err = b.touch(class, block.Hash, at); err != nil {
+					return err
+				}
 				continue
 			case !errors.Is(err, ErrNotFound):
 				return err
@@ -154,7 +157,9 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 // replaces it if not. It returns errUploaded if the caller must do that with moveSafely.
 func (s *Store) putExisting(class Class, block Block, sum uint32, at location) error {
 	if at.class <= class && !s.isLost(at) {
-		data, err := s.readBlock(nil, at)
+		buffer := pool.Get(len(block.Data))
+		defer pool.Put(buffer)
+		data, err := s.readBlock(buffer, at)
 		switch e := s.cold.entryAt(at); {
 		case err == nil && bytes.Equal(data, block.Data):
 			err = s.touch(class, block.Hash, at)
@@ -265,6 +270,16 @@ func (b batch) write(l lane, block Block, sum uint32) (*pack, location, error) {
 func (b batch) set(hash multihash.Multihash, at location) error {
 	b.live[at.pack] += packedSize(hash, at.length)
 	return b.Set(blockKey(hash), at.encode(), nil)
+}
+
+// touch is Store.touch for an entry that was looked up under mu. It returns the new entry.
+func (b batch) touch(class Class, hash multihash.Multihash, at location) (location, error) {
+	now := b.store.generation.Load()
+	if class == Cached || at.class == Cached || at.used >= now {
+		return at, nil
+	}
+	at.used = now
+	return at, b.Set(blockKey(hash), at.encode(), nil)
 }
 
 // forget deletes the entry of a block.
