@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
@@ -31,6 +32,9 @@ const (
 	maxOvershoot = 16 << 20
 	// measureEvery is the number of stored bytes between two measurements of the store.
 	measureEvery = 16 << 20
+	// measuredFor is how long a measurement of the volume admits blocks that clearly fit. It costs as
+	// much as the put of a small block.
+	measuredFor = 5 * time.Millisecond
 )
 
 const unsizedRemedy = "the volume reports no size, so the peer stores at most 10 GB; set " +
@@ -72,7 +76,9 @@ type spaceLimiter struct {
 
 	mu            sync.Mutex // held while measuring and freeing space
 	stats         packs.Stats
-	admittedBytes int64 // bytes admitted since the measurement
+	admittedBytes int64      // bytes admitted since the measurement
+	measured      disk.Space // of the volume, by deficit
+	measuredAt    time.Time
 	// ceiling is the size up to which WithOvershoot may fill the store; 0: no such write yet.
 	ceiling int64
 
@@ -157,6 +163,12 @@ func (s *spaceLimiter) admit(class packs.Class, bytes int64) error {
 		return err
 	}
 	s.admittedBytes += bytes
+	if s.admittedBytes < measureEvery && time.Since(s.measuredAt) < measuredFor {
+		if missing, _ := s.deficitOn(s.measured, class); missing <= 0 {
+			s.ceiling = 0
+			return nil
+		}
+	}
 	exact := false // blocks may have been removed since the measurement
 	for {
 		missing, _, err := s.deficit(class)
@@ -226,6 +238,13 @@ func (s *spaceLimiter) deficit(class packs.Class) (missing, total int64, err err
 	if err != nil {
 		return 0, 0, err
 	}
+	s.measured, s.measuredAt = volume, time.Now()
+	missing, total = s.deficitOn(volume, class)
+	return missing, total, nil
+}
+
+// deficitOn is deficit for a measurement of the volume.
+func (s *spaceLimiter) deficitOn(volume disk.Space, class packs.Class) (missing, total int64) {
 	l := s.limit.Load().forVolume(volume)
 	total = volume.Size
 	missing = l.headroom(volume) + s.admittedBytes - volume.Free
@@ -236,5 +255,5 @@ func (s *spaceLimiter) deficit(class packs.Class) (missing, total int64, err err
 	if class == packs.Cached && l.Cache > 0 {
 		missing = max(missing, s.stats.Cached+s.admittedBytes-l.Cache)
 	}
-	return missing, total, nil
+	return missing, total
 }
