@@ -164,10 +164,13 @@ func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGSe
 	return p
 }
 
-// replaceBlocks refuses blocks that are too large to copy, whichever way they come. It also passes
-// the codecs of blocks to the store, because a datastore never gets them.
-func replaceBlocks(base node.BaseBlocks, own nodeRepo) node.BaseBlocks {
-	store := blocks.WithLimit(watchedStore{blocks.WithCodecs(base), own.removals})
+// replaceBlocks refuses blocks that are too large to copy, whichever way they come.
+func replaceBlocks(base node.BaseBlocks, own nodeRepo, conf *kuboconfig.Config,
+	provider node.DHTProvider) node.BaseBlocks {
+	if packed, ok := own.blocks.(packStore); ok {
+		base = withKuboLayers(packed.Blockstore(base), conf, provider)
+	}
+	store := blocks.WithLimit(watchedStore{base, own.removals})
 	return own.cold.Store(store, own.fromMembers)
 }
 

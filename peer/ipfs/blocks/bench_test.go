@@ -35,6 +35,9 @@ func BenchmarkStore(b *testing.B) {
 // them in another order.
 func benchStore(b *testing.B, d datastore.Batching, size int) {
 	ctx, store := context.Background(), blockstore.NewBlockstore(d, blockstore.NoPrefix())
+	if packed, ok := d.(*Store); ok {
+		store = packed.Blockstore(store)
+	}
 	const total, batch = 64 << 20, 8 << 20
 	seed := uint64(0)
 	b.Run("put", func(b *testing.B) {

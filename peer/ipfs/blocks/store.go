@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/ipfs/boxo/datastore/dshelp"
+	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 
@@ -96,6 +97,10 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.get(ctx, hash)
+}
+
+func (s *Store) get(ctx context.Context, hash multihash.Multihash) ([]byte, error) {
 	o := optionsOf(ctx)
 	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
 		return s.Read(ctx, hash, packs.ReadOptions{Class: class, Buffer: o.buffer,
@@ -116,6 +121,10 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	if err != nil {
 		return -1, err
 	}
+	return s.size(ctx, hash)
+}
+
+func (s *Store) size(ctx context.Context, hash multihash.Multihash) (int, error) {
 	size, err := readFromTiers(s, hash, func() (int, error) { return readInClass(ctx, hash, s.Size) },
 		s.migration.Size, s.Adopted.size)
 	if errors.Is(err, datastore.ErrNotFound) {
@@ -167,8 +176,16 @@ func readFromTiers[T any](s *Store, hash multihash.Multihash, packed func() (T, 
 // Has reports whether the block is stored locally. For a write with an overflow, a block that must
 // stay cached is not: the write would skip it, and pin it in the cache.
 func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
+	hash, err := hashOf(key)
+	if err != nil {
+		return false, err
+	}
+	return s.has(ctx, hash)
+}
+
+func (s *Store) has(ctx context.Context, hash multihash.Multihash) (bool, error) {
 	if overflowOf(ctx) != nil {
-		has, err := s.Has(WithoutOverflow(ctx), key)
+		has, err := s.has(WithoutOverflow(ctx), hash)
 		if errors.Is(err, syscall.ENOSPC) {
 			return false, nil
 		}
@@ -176,7 +193,7 @@ func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 			return has, err
 		}
 	}
-	_, err := s.GetSize(ctx, key)
+	_, err := s.size(ctx, hash)
 	if errors.Is(err, datastore.ErrNotFound) {
 		return false, nil
 	}
@@ -190,7 +207,12 @@ func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	if err != nil {
 		return err
 	}
-	return s.put(ctx, classOf(ctx), blockOf(ctx, hash, value))
+	return s.put(ctx, classOf(ctx), blockOf(ctx, cid.NewCidV1(cid.Raw, hash), value))
+}
+
+// Batch implements datastore.Batching. The node's batches go through Blockstore instead.
+func (s *Store) Batch(context.Context) (datastore.Batch, error) {
+	return datastore.NewBasicBatch(s), nil
 }
 
 func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) error {
