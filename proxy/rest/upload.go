@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/ipfs/cidprofile"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -42,6 +43,7 @@ type uploadSession struct {
 	inherits  bool // see pins.Write.Inherits
 
 	blocks *ipld.Batch
+	recent dags.RecentCIDs // the adder stores each file twice
 	write  pins.Write
 	roots  []clusterapi.Cid
 	names  map[clusterapi.Cid]string // of the roots
@@ -215,7 +217,9 @@ func (u *uploadSession) Add(ctx context.Context, node ipld.Node) error {
 	if err != nil {
 		return err
 	}
-	return u.blocks.Add(ctx, &merkledag.RawNode{Block: block})
+	return u.recent.Once(block.Cid(), func() error {
+		return u.blocks.Add(ctx, &merkledag.RawNode{Block: block})
+	})
 }
 
 // AddMany implements ipld.DAGService.
