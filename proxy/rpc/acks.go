@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -23,7 +24,8 @@ type acks struct {
 	adds          bool     // the command is an add, which stores whole DAGs
 	files         bool     // the command uses the files
 
-	storing sync.RWMutex // read-locked while an add stores a batch; see pacedBody
+	storing  sync.RWMutex        // read-locked while an add stores a batch; see pacedBody
+	response http.ResponseWriter // see interruptBody
 }
 
 func acksOf(ctx context.Context) (*acks, bool) {
@@ -83,6 +85,16 @@ func (a *acks) end() {
 	defer a.mu.Unlock()
 	for _, f := range a.atEnd {
 		f()
+	}
+}
+
+// interruptBody ends a read of the request's body that is waiting for the client, because the
+// command of ctx has failed. A later read may wait again.
+func interruptBody(ctx context.Context) {
+	if a, ok := acksOf(ctx); ok {
+		fault.NoteAnswer(ctx) // the client has not left
+		// If this fails, the read ends with the client's next bytes.
+		_ = http.NewResponseController(a.response).SetReadDeadline(time.Now())
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/importconf"
 )
 
-// withImportSettings makes add and object/patch follow the settings of package importconf. If those
-// are the defaults, kubo's code runs unchanged.
+// withImportSettings makes add and object/patch follow the settings of package importconf. It
+// also gives kubo's adder an addDAG.
 func withImportSettings(run cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 		node, err := cmdenv.GetNode(env)
@@ -29,19 +29,17 @@ func withImportSettings(run cmds.Function) cmds.Function {
 		if err != nil {
 			return err
 		}
-		settings := importconf.Of(conf)
-		if settings.AreDefault() {
-			return run(req, res, env)
+		api, err := cmdenv.GetApi(env, req)
+		if err != nil {
+			return err
 		}
 		env = onNodeCopy(env, func(node *core.IpfsNode) error {
 			node.Repo = fixedRepo{node.Repo, conf} // one command never mixes two versions
 			return nil
 		})
-		api, err := cmdenv.GetApi(env, req)
-		if err != nil {
-			return err
-		}
-		if err := setAPI(env, importingAPI{api, importing{node, conf, settings}}); err != nil {
+		offline := req.Options["offline"] == true || req.Options["local"] == true
+		own := importing{node, conf, importconf.Of(conf), offline}
+		if err := setAPI(env, importingAPI{api, own}); err != nil {
 			return err
 		}
 		return run(req, res, env)
@@ -66,6 +64,7 @@ type importing struct {
 	node     *core.IpfsNode
 	conf     *kuboconfig.Config
 	settings importconf.Settings // of conf
+	offline  bool
 }
 
 // importingAPI is kubo's API, except that the DAGs that it builds follow the settings.

@@ -1,14 +1,14 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
-	"errors"
 
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange/offline"
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/filestore"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/merkledag/dagutils"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/boxo/path"
@@ -22,8 +22,8 @@ import (
 	"github.com/ipfs/kubo/core/coreunix"
 )
 
-// importingUnixfs runs kubo's adder with a root and a builder that follow the settings. Kubo's API
-// has no option for either.
+// importingUnixfs runs kubo's adder with an addDAG, and with a root and a builder that follow the
+// settings. Kubo's API has no option for any of them.
 type importingUnixfs struct {
 	coreiface.UnixfsAPI
 	importing
@@ -39,7 +39,10 @@ func (u importingUnixfs) Add(ctx context.Context, content files.Node,
 	if on := u.conf.Experimental; o.NoCopy && !on.FilestoreEnabled && !on.UrlstoreEnabled {
 		return u.UnixfsAPI.Add(ctx, content, opts...) // kubo refuses it
 	}
-	dag := u.dagFor(ctx, o)
+	own := newAddDAG(ctx, u.blocksFor(o))
+	var dag ipld.DAGService = syncingDAG{u.settings.DAG(own), func() error {
+		return u.finishBlocks(ctx, own, o)
+	}}
 	adder, err := coreunix.NewAdder(ctx, u.node.Pinning, u.node.Blockstore, dag)
 	if err != nil {
 		return none, err
@@ -59,18 +62,20 @@ func (u importingUnixfs) Add(ctx context.Context, content files.Node,
 	}
 	adder.SetMfsRoot(root)
 	if dir, ok := content.(files.Directory); ok {
-		content = topFolder{dir, func() { adder.SetMfsRoot(root) }}
+		content = topFolder{dir, func() { adder.SetMfsRoot(root) }, own.endOfFolder}
 	}
+	var endOutput func() error
+	adder.Out, endOutput = own.queue.relay(o.Events, func() { interruptBody(ctx) })
 	node, err := adder.AddAllAndPin(ctx, content)
-	if err != nil {
+	if err := cmp.Or(endOutput(), err); err != nil {
 		return none, err
 	}
 	return path.FromCid(node.Cid()), nil
 }
 
-// configure passes the options of an add to its adder, except for the form of the CIDs.
+// configure passes the options of an add to its adder, except for the output and the builder.
 func configure(a *coreunix.Adder, o *options.UnixfsAddSettings) {
-	a.Out, a.Progress, a.Silent = o.Events, o.Progress, o.Silent
+	a.Progress, a.Silent = o.Progress, o.Silent
 	a.Pin, a.PinName = o.Pin && !o.OnlyHash, o.PinName
 	a.Chunker, a.RawLeaves, a.NoCopy = o.Chunker, o.RawLeaves, o.NoCopy
 	a.Trickle = o.Layout == options.TrickleLayout
@@ -102,40 +107,60 @@ func (u importingUnixfs) rootOptions(a *coreunix.Adder, onlyHash bool,
 	return append(opts, mfs.WithMaxLinks(a.MaxDirectoryLinks), mfs.WithMaxHAMTFanout(a.MaxHAMTFanout))
 }
 
-// dagFor returns the DAG that stores the blocks of an add.
-func (u importingUnixfs) dagFor(ctx context.Context, o *options.UnixfsAddSettings) ipld.DAGService {
+// blocksFor returns the service that stores the blocks of an add.
+func (u importingUnixfs) blocksFor(o *options.UnixfsAddSettings) blockservice.BlockService {
 	if o.OnlyHash {
-		nowhere := blockstore.NewBlockstore(datastore.NewNullDatastore())
-		return merkledag.NewDAGService(blockservice.New(nowhere, nil))
+		return blockservice.New(blockstore.NewBlockstore(datastore.NewNullDatastore()), nil)
 	}
 	var store blockstore.Blockstore = u.node.BaseBlocks
 	if o.NoCopy || o.FsCache {
 		store = u.node.Blockstore
 	}
+	exchange := u.node.Exchange
+	if u.offline {
+		exchange = offline.Exchange(store)
+	}
 	through := u.conf.Datastore.WriteThrough.WithDefault(kuboconfig.DefaultWriteThrough)
-	blocks := blockservice.New(store, u.node.Exchange, blockservice.WriteThrough(through))
-	dag := u.settings.DAG(merkledag.NewDAGService(blocks))
-	return syncingDAG{dag, ctx, u.node.Repo.Datastore()}
+	return blockservice.New(store, exchange, blockservice.WriteThrough(through))
 }
 
-// syncingDAG is a DAG that kubo's adder syncs before it pins.
+// finishBlocks stores the queued blocks, and makes them and the references to files durable. A pin
+// syncs the blocks itself, and beside other writes both syncs would reach the disk.
+func (u importingUnixfs) finishBlocks(ctx context.Context, dag *addDAG,
+	o *options.UnixfsAddSettings) error {
+	if err := dag.queue.flush(); err != nil || o.OnlyHash {
+		return err
+	}
+	store := u.node.Repo.Datastore()
+	if !o.Pin {
+		if err := store.Sync(ctx, blockstore.BlockPrefix); err != nil {
+			return err
+		}
+	}
+	return store.Sync(ctx, filestore.FilestorePrefix)
+}
+
+// syncingDAG is a DAG that kubo's adder syncs after its last new block, and before it pins.
 type syncingDAG struct {
 	ipld.DAGService
-	ctx   context.Context // of the request
-	store datastore.Datastore
+	sync func() error
 }
 
-// Sync makes the stored blocks and references durable.
-func (d syncingDAG) Sync() error {
-	return errors.Join(d.store.Sync(d.ctx, blockstore.BlockPrefix),
-		d.store.Sync(d.ctx, filestore.FilestorePrefix))
-}
+// Sync is the method that the adder looks for.
+func (d syncingDAG) Sync() error { return d.sync() }
 
 // topFolder calls restoreRoot before each of its entries is added. For a folder with a mode or a
 // time, kubo's adder replaces its root with one that lacks the threshold.
 type topFolder struct {
 	files.Directory
 	restoreRoot func()
+	onClose     func()
+}
+
+// Close implements files.Node. The adder calls it after the last entry.
+func (f topFolder) Close() error {
+	f.onClose()
+	return f.Directory.Close()
 }
 
 // Entries implements files.Directory.

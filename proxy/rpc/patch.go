@@ -23,7 +23,7 @@ var patchCommands = sync.OnceFunc(func() {
 		changed.Run = run
 		parent.Subcommands[name] = &changed
 	}
-	patch(corecommands.Root, "add", withAddStore(withImportSettings(corecommands.AddCmd.Run)))
+	patch(corecommands.Root, "add", withDraining(withImportSettings(corecommands.AddCmd.Run)))
 	object := corecommands.Root.Subcommands["object"].Subcommands["patch"]
 	patch(object, "add-link", withImportSettings(object.Subcommands["add-link"].Run))
 	patch(object, "rm-link", withImportSettings(object.Subcommands["rm-link"].Run))

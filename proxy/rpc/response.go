@@ -21,6 +21,7 @@ func withAcks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pending := &acks{adds: commandOf(r) == "add", files: usesFiles(r) != filesUnused}
 		defer pending.end()
+		pending.response = w
 		r = withOptions(r, func(o *callOptions) { o.acks = pending })
 		body := r.Body
 		if pending.adds && body != http.NoBody {

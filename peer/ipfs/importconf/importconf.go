@@ -53,9 +53,6 @@ func Of(conf *kuboconfig.Config) Settings {
 		dataFirst:  order == kuboconfig.PBNodeFieldOrderDataFirst}
 }
 
-// AreDefault reports whether kubo's own code follows the settings without this package.
-func (s Settings) AreDefault() bool { return s == Of(new(kuboconfig.Config)) }
-
 // RootOptions returns the options that make an mfs.Root and its folders follow the settings for
 // sharding.
 func (s Settings) RootOptions() []mfs.Option {
