@@ -53,6 +53,21 @@ func Of(conf *kuboconfig.Config) Settings {
 		dataFirst:  order == kuboconfig.PBNodeFieldOrderDataFirst}
 }
 
+// DataFirst reports whether new nodes have their data before their links.
+func (s Settings) DataFirst() bool { return s.dataFirst }
+
+// ExceedsThreshold reports whether a folder must be sharded for its size. The settings choose
+// between two measures: the bytes of its names and CIDs, and the bytes of its block.
+func (s Settings) ExceedsThreshold(nameAndCIDBytes, blockBytes int) bool {
+	switch {
+	case s.threshold == 0 || s.estimation == uio.SizeEstimationDisabled:
+		return false
+	case s.estimation == uio.SizeEstimationBlock:
+		return blockBytes > s.threshold
+	}
+	return nameAndCIDBytes > s.threshold
+}
+
 // RootOptions returns the options that make an mfs.Root and its folders follow the settings for
 // sharding.
 func (s Settings) RootOptions() []mfs.Option {
