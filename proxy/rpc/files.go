@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	cmds "github.com/ipfs/go-ipfs-cmds"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -29,8 +31,9 @@ type Files interface {
 	// Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 	Sync(ctx context.Context) error
 	// Read returns this peer's copy of the tree, valid until release is called or ctx ends. Set all
-	// if the command reads all entries of a directory. release may be called twice.
-	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
+	// if the command reads all entries of a directory. release may be called twice. See Begin
+	// for paths.
+	Read(ctx context.Context, all bool, paths ...string) (root *mfs.Root, release func(), err error)
 	// Fetch is Prepare for a path in the files. It fails if it waits too long for a block on the way.
 	Fetch(ctx context.Context, path string) error
 	// Root returns the root of this peer's copy of the tree.
@@ -39,7 +42,8 @@ type Files interface {
 	EachProtected(ctx context.Context, f func(cid.Cid) error) error
 	// Begin starts an operation and locks the files until end is called. The returned commit then
 	// waits for the acknowledgement; after consensus.ErrConflict the caller repeats the operation.
-	Begin(ctx context.Context) (root *mfs.Root,
+	// If paths are given, the folders above them may lack their other entries.
+	Begin(ctx context.Context, paths ...string) (root *mfs.Root,
 		end func() (commit func(context.Context) error), err error)
 	// DAG returns the blocks for an operation. A read fails if it waits too long for one block.
 	DAG() ipld.DAGService
@@ -73,6 +77,7 @@ type filesAPI struct {
 	all   *core.IpfsNode // with the blocks of all peers
 
 	listings listingTurns
+	listed   listingCache
 }
 
 // intercept serves commands that use the files, and passes the others to next.
@@ -171,6 +176,26 @@ func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 		atEnd(r.Context(), func() { _ = once(r.Context()) })
 		return node, nil
 	}).ServeHTTP(w, r)
+}
+
+// pathsOf returns all paths in the files that a command may use, or nil if it may use any.
+func pathsOf(req *cmds.Request) []string {
+	paths := slices.Clone(req.Arguments)
+	switch commandIn(req) {
+	case "files/write", "files/mkdir", "files/rm", "files/touch", "files/stat", "files/read":
+	case "files/chmod":
+		paths = paths[1:]
+	case "files/cp":
+		paths[1] = targetOf(paths[0], paths[1])
+	case "files/mv": // a target that is a folder receives the source
+		paths[1] = targetOf(paths[0], paths[1]+"/")
+	default: // flush and chcid do not clean their paths
+		return nil
+	}
+	if slices.ContainsFunc(paths, func(p string) bool { return !path.IsAbs(p) }) {
+		return nil
+	}
+	return paths
 }
 
 // checkMove refuses to move a folder into itself. Kubo would copy the folder to its target, and

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
+	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
 
 	"github.com/underlay/underlay/consensus"
@@ -42,7 +43,9 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	var end func() func(context.Context) error
 	var refused error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
-	replay := a.withFetchedSource(a.withSafeWrite(withFlush(r), body))
+	// Files/cp changes its arguments before the operation begins, so they are read only then.
+	var parsed *cmds.Request
+	replay := withParsed(a.withFetchedSource(a.withSafeWrite(withFlush(r), body)), &parsed)
 	if r.Body != http.NoBody { // kubo treats that value as no input
 		replay.Body = io.NopCloser(body)
 	}
@@ -50,7 +53,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		if err := body.rewind(); err != nil {
 			return nil, fmt.Errorf("read the request: %w", err)
 		}
-		root, finish, err := a.files.Begin(r.Context())
+		root, finish, err := a.files.Begin(r.Context(), pathsOf(parsed)...)
 		refused = err
 		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
@@ -73,6 +76,20 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		return response, refused
 	}
 	return response, commit(r.Context())
+}
+
+// withParsed stores kubo's form of a request in parsed, before the command and its wrapper run.
+func withParsed(r *http.Request, parsed **cmds.Request) *http.Request {
+	wrap := optionsOf(r.Context()).wrap
+	return withWrapper(r, func(run cmds.Function) cmds.Function {
+		if wrap != nil {
+			run = wrap(run)
+		}
+		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+			*parsed = req
+			return run(req, res, env)
+		}
+	})
 }
 
 // replayBody is a request body that can be read again.

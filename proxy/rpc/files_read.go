@@ -47,13 +47,14 @@ func (a *filesAPI) runOnView(r *http.Request, req *cmds.Request, res cmds.Respon
 		}
 		defer endTurn()
 	}
-	root, release, err := a.files.Read(ctx, lists)
+	root, release, err := a.files.Read(ctx, lists, pathsOf(req)...)
 	if err != nil {
 		return NoteFailure(ctx, err)
 	}
 	defer release()
 	if lists { // a list is complete before it is sent, so a slow client delays nobody
 		res = beforeEmit{res, func() { release(); endTurn() }}
+		run = a.listed.wrap(root, run)
 	}
 	err = run(req, res, a.kubo.context(func() (*core.IpfsNode, error) {
 		node := a.nodeWithRoot(r, root)

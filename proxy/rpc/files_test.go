@@ -56,11 +56,12 @@ func (f *fakeFiles) Fetch(context.Context, string) error { return nil }
 
 func (f *fakeFiles) Sync(context.Context) error { return f.behind }
 
-func (f *fakeFiles) Read(context.Context, bool) (*mfs.Root, func(), error) {
-	return f.root, func() {}, nil
+func (f *fakeFiles) Read(context.Context, bool, ...string) (*mfs.Root, func(), error) {
+	return new(*f.root), func() {}, nil // a view never changes, so each read gets another one
 }
 
-func (f *fakeFiles) Begin(context.Context) (*mfs.Root, func() func(context.Context) error, error) {
+func (f *fakeFiles) Begin(context.Context,
+	...string) (*mfs.Root, func() func(context.Context) error, error) {
 	f.turn.Lock()
 	f.began++
 	if len(f.begins) > 0 {

@@ -36,6 +36,7 @@ var patchCommands = sync.OnceFunc(func() {
 	files := corecommands.FilesCmd
 	patch(files, "read", readFile(files.Subcommands["read"].Run))
 	patch(files, "flush", flushWithDamage(files.Subcommands["flush"].Run))
+	acceptEncodedJSON(files.Subcommands["ls"])
 	patch(corecommands.KeyCmd, "import", importKey)
 	swarm, p2p := corecommands.SwarmCmd, corecommands.P2PCmd
 	peering := swarm.Subcommands["peering"]

@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/peer/shared/files/sparse"
 )
 
 // writer holds this peer's changes to the tree. It is discarded when another peer replaces its
@@ -33,13 +33,13 @@ type writer struct {
 	failedSeq uint64  // the seq of the failed commit
 
 	root       *mfs.Root          // opened on next, or nil; set by the holder of opLock
+	draft      *draft             // the DAG of root; nil if uploads may use root
 	uploads    int                // uploads that add to root
 	hasUploads bool               // root may have nodes of uploads, which hold no pin lock
 	cancel     context.CancelFunc // cancels the context of root
 	dagErr     error              // root's first failure to store or find a node
 
-	stored      atomic.Pointer[dags.RecentCIDs] // see dedupDAG
-	inOperation atomic.Bool                     // see interruptibleDAG
+	inOperation atomic.Bool // see interruptibleDAG
 }
 
 // checkBase fails the writer for good if another tree has replaced its base. A fence leaves the
@@ -49,6 +49,9 @@ func (w *writer) checkBase(now tree) {
 		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
 	}
 }
+
+// isShared reports whether an upload may be using root. The caller holds the mutex.
+func (w *writer) isShared() bool { return w.uploads > 0 && w.draft == nil }
 
 // commit is a running call of publish.
 type commit struct {
@@ -60,10 +63,10 @@ type commit struct {
 func (s *fileSystem) closeRoot(w *writer) {
 	s.mu.Lock()
 	root := w.root
-	w.root = nil
+	w.root, w.draft = nil, nil
 	s.mu.Unlock()
 	if root != nil {
-		_ = root.Close() // publish stores the nodes that Close would flush
+		_ = root.Close() // finish has stored the nodes that a commit needs
 		w.cancel()
 	}
 }
@@ -72,10 +75,13 @@ func (s *fileSystem) closeRoot(w *writer) {
 // runs meanwhile. It may take any time, but fails if it waits too long for one block. Once ctx
 // has ended, root stores no more nodes.
 //
+// If absolute paths are given, the caller uses only them and the entries below them. The folders
+// above them may then lack their other entries; see package sparse.
+//
 // After end the caller must call commit. It returns when all changes of the operation are
 // acknowledged. On consensus.ErrConflict another peer has changed the tree, and the caller must
 // repeat the operation. After any other error the outcome may be unknown.
-func (f *Files) Begin(ctx context.Context) (
+func (f *Files) Begin(ctx context.Context, paths ...string) (
 	root *mfs.Root, end func() (commit func(context.Context) error), err error) {
 	s, err := f.systemOf(ctx)
 	if err != nil {
@@ -84,21 +90,22 @@ func (f *Files) Begin(ctx context.Context) (
 	if err := s.lockOp(ctx); err != nil {
 		return nil, nil, err
 	}
-	w, err := s.openWriter(ctx)
+	w, err := s.currentWriter(ctx)
+	if err == nil && w.root == nil { // otherwise the operation shares the root of uploads
+		err = s.openDraft(ctx, w, paths)
+	}
 	if err != nil {
 		s.unlockOp()
 		return nil, nil, err
 	}
 	// The lock keeps collections from removing new blocks until the writer knows the new tree.
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
-	w.stored.Store(new(dags.RecentCIDs))
 	w.inOperation.Store(true)
 	stop := context.AfterFunc(ctx, w.cancel)
 	before := w.next // only the holder of opLock changes it
 	return w.root, func() func(context.Context) error {
 		defer s.unlockOp()
 		defer lock.Unlock(ctx)
-		defer w.stored.Store(nil)
 		w.inOperation.Store(false)
 		if !stop() { // the operation was interrupted
 			return s.discard(w, ctx.Err())
@@ -120,18 +127,29 @@ func (s *fileSystem) lockOp(ctx context.Context) error {
 
 func (s *fileSystem) unlockOp() { <-s.opLock }
 
-// openWriter prepares the writer for an operation. The caller holds opLock.
-func (s *fileSystem) openWriter(ctx context.Context) (*writer, error) {
-	w, err := s.currentWriter(ctx)
+// openDraft opens the writer's root for one operation. The caller holds opLock.
+func (s *fileSystem) openDraft(ctx context.Context, w *writer, paths []string) error {
+	conf, err := s.opts.Node.Repo.Config()
 	if err != nil {
-		return nil, err
+		return fmt.Errorf("read IPFS configuration: %w", err)
 	}
-	if w.root != nil {
-		return w, nil
+	tree := s.openSparse(s.ctx, conf, w.next, paths)
+	d := s.newDraft(tree)
+	if err := s.openWriter(ctx, w, tree.Root, d); err != nil {
+		return err
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.draft = d
+	return nil
+}
+
+// openWriter opens the writer's root on the folder top of a DAG. The caller holds opLock.
+func (s *fileSystem) openWriter(ctx context.Context, w *writer, top cid.Cid,
+	nodes ipld.DAGService) error {
 	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	below := interruptibleDAG{s.opts.Node.DAG, rootCtx, &w.inOperation}
+	below := interruptibleDAG{nodes, rootCtx, &w.inOperation}
 	dag := s.operationDAG(below, func(err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -140,15 +158,15 @@ func (s *fileSystem) openWriter(ctx context.Context) (*writer, error) {
 			cancel() // the operation must not wait for each further block
 		}
 	})
-	root, err := s.openRoot(rootCtx, w.next, publishNothing, dedupDAG{dag, &w.stored})
+	root, err := s.openRoot(rootCtx, top, nodes, publishNothing, dag)
 	if err != nil {
 		cancel()
-		return nil, err
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.root, w.cancel, w.dagErr, w.hasUploads = root, cancel, nil, false
-	return w, nil
+	return nil
 }
 
 // currentWriter returns the writer, or a new one if it is obsolete. The caller holds opLock.
@@ -195,32 +213,40 @@ func (s *fileSystem) discard(w *writer, err error) (commit func(context.Context)
 // is audited if the root differs from the one before it.
 func (s *fileSystem) finish(ctx context.Context, w *writer,
 	before cid.Cid) (commit func(context.Context) error) {
-	node, err := s.storeRoot(ctx, w)
+	change, err := s.storeRoot(ctx, w)
 	s.mu.Lock()
 	err = cmp.Or(w.dagErr, err)
 	s.mu.Unlock()
 	if err != nil {
 		return s.discard(w, fmt.Errorf("change the files: %w", err))
 	}
-	if err := s.checkGrowth(ctx, w.next, node); err != nil {
+	if err := s.checkGrowth(ctx, w.next, change.Size); err != nil {
 		return s.discard(w, err)
 	}
-	return s.advance(ctx, w, before, node.Cid())
+	s.latest.Store(change)
+	return s.advance(ctx, w, before, change.To)
 }
 
-// storeRoot stores the changed directories of the writer's root, and returns the top one. Unless an
-// upload uses the root, it then forgets them, because closing the root would encode them all again.
-// The caller holds opLock.
-func (s *fileSystem) storeRoot(ctx context.Context, w *writer) (ipld.Node, error) {
+// storeRoot stores the changed directories of the writer's root. Unless an upload uses the root, it
+// then forgets them, because closing the root would encode them all again. The caller holds opLock.
+func (s *fileSystem) storeRoot(ctx context.Context, w *writer) (*sparse.Change, error) {
 	s.mu.Lock()
-	used := w.uploads > 0
+	used, draft := w.isShared(), w.draft
 	s.mu.Unlock()
 	if !used {
 		if err := w.root.FlushMemFree(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return w.root.GetDirectory().GetNode()
+	top, err := w.root.GetDirectory().GetNode()
+	if err != nil {
+		return nil, err
+	}
+	if draft != nil {
+		return draft.complete(s.ctx, top)
+	}
+	size, err := top.Size()
+	return &sparse.Change{From: w.next, To: top.Cid(), Size: size}, err
 }
 
 // advance makes next the writer's root. The caller holds opLock and the pin lock.
@@ -232,7 +258,7 @@ func (s *fileSystem) advance(ctx context.Context, w *writer,
 	}
 	w.next = next
 	w.seq++
-	seq, used := w.seq, w.uploads > 0
+	seq, used := w.seq, w.isShared()
 	s.mu.Unlock()
 	if !used { // an open root gets larger and slower to store with every path visited
 		s.closeRoot(w)

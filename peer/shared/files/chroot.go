@@ -19,7 +19,7 @@ func (f *Files) SetRoot(ctx context.Context, next cid.Cid) (old cid.Cid, err err
 		return cid.Undef, err
 	}
 	defer f.Hold(ctx, next)()
-	node, err := s.findRoot(ctx, next)
+	node, err := findRoot(ctx, s.opts.Node.DAG, next)
 	if err != nil {
 		return cid.Undef, fmt.Errorf("read the new root %s of the files: %w", next, err)
 	}
@@ -50,11 +50,15 @@ func (s *fileSystem) replaceRoot(ctx context.Context, node ipld.Node) (
 	old = w.next
 	charged := old
 	if authz.OwnerOf(ctx).MaxBytes > 0 {
-		if _, err := s.findRoot(ctx, old); err != nil { // a lost tree has no size
+		if _, err := findRoot(ctx, s.opts.Node.DAG, old); err != nil { // a lost tree has no size
 			charged = emptyTree().Root
 		}
 	}
-	if err := s.checkGrowth(ctx, charged, node); err != nil {
+	size, err := node.Size()
+	if err == nil {
+		err = s.checkGrowth(ctx, charged, size)
+	}
+	if err != nil {
 		return cid.Undef, nil, err
 	}
 	lock := s.blocks.PinLock(ctx)

@@ -11,7 +11,6 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // blockTimeout bounds the wait of an operation for one block, because all other changes wait too.
@@ -106,21 +105,4 @@ func (d timeoutDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.No
 		}
 	}()
 	return out
-}
-
-// dedupDAG skips the repeated writes of an operation. For a new folder inside another, mfs writes
-// five directories about a dozen times.
-type dedupDAG struct {
-	ipld.DAGService
-	// stored is nil unless the operation holds the pin lock, which keeps those blocks in the store.
-	stored *atomic.Pointer[dags.RecentCIDs]
-}
-
-// Add implements ipld.DAGService.
-func (d dedupDAG) Add(ctx context.Context, node ipld.Node) error {
-	store := func() error { return d.DAGService.Add(ctx, node) }
-	if stored := d.stored.Load(); stored != nil && dags.IsDirectory(node) {
-		return stored.Once(node.Cid(), store)
-	}
-	return store()
 }

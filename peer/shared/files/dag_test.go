@@ -107,28 +107,6 @@ func TestLongWriteEndsWithItsClient(t *testing.T) {
 	r.expect(ctx, "next")
 }
 
-// An operation skips its own repeated writes. A later one stores the directory again, because a
-// collection may have removed it in between.
-func TestRepeatedWritesAreSkippedWithinOneOperation(t *testing.T) {
-	r, ctx := newRig(t), authz.AsOperator(t.Context())
-	folder := unixfs.EmptyDirNodeWithStat(0o700, time.Time{})
-	writes := func(root *mfs.Root) bool {
-		testkit.Must(t, mfs.PutNode(root, "/folder", folder))
-		testkit.Must(t, root.GetDirectory().Unlink("folder"))
-		stored, err := r.blocks.Has(ctx, folder.Cid())
-		testkit.Must(t, errors.Join(err, r.blocks.DeleteBlock(ctx, folder.Cid())))
-		return stored
-	}
-	for operation := range 2 {
-		root, end, err := r.Begin(ctx)
-		testkit.Must(t, err)
-		if first, second := writes(root), writes(root); !first || second {
-			t.Errorf("operation %d: stored at first: %v, and again: %v", operation, first, second)
-		}
-		testkit.Must(t, end()(ctx))
-	}
-}
-
 // pacedDAG sends one block after each pause.
 type pacedDAG struct {
 	ipld.DAGService

@@ -11,7 +11,7 @@
 // restored tree. Every peer fetches such blocks once a member has them (gaps.go), and a lost tree
 // can be replaced (chroot.go).
 //
-// Start reading at files.go, then change.go (an operation) and publish.go (its commit). read.go is
-// for readers, heldtree.go tracks the tree that a peer has, and gcroots.go shields it from
-// collection. fence.go frees the blocks of failed changes.
+// Start reading at files.go, then change.go (an operation), draft.go (its folders) and publish.go
+// (its commit). read.go is for readers, heldtree.go tracks the tree that a peer has, and gcroots.go
+// shields it from collection. fence.go frees the blocks of failed changes.
 package files

@@ -39,6 +39,12 @@ type rig struct {
 func newRig(t *testing.T) rig {
 	t.Helper()
 	t.Parallel()
+	return newSerialRig(t)
+}
+
+// newSerialRig is newRig for a test that runs alone.
+func newSerialRig(t *testing.T) rig {
+	t.Helper()
 	host, state := lone.OpenHost(t, t.TempDir())
 	<-state.Ready(t.Context())
 	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,

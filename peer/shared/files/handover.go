@@ -46,7 +46,8 @@ func (f *Files) HandOver(ctx context.Context, from string, to authz.Owner) (int,
 func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	given, err := f.openRoot(reading, c, nil, f.operationDAG(f.opts.Node.DAG, cancel))
+	given, err := f.openRoot(reading, c, f.opts.Node.DAG, nil,
+		f.operationDAG(f.opts.Node.DAG, cancel))
 	if err != nil {
 		return 0, err
 	}

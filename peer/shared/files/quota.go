@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/internal/httperr"
@@ -24,13 +23,13 @@ func checkMayGrow(ctx context.Context) error {
 }
 
 // checkGrowth refuses an operation that has made the files larger than its owner is allowed. A
-// tenant's files and pins together must fit its quota.
-func (s *fileSystem) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) error {
+// tenant's files and pins together must fit its quota. size is their new size.
+func (s *fileSystem) checkGrowth(ctx context.Context, old cid.Cid, size uint64) error {
 	who := authz.OwnerOf(ctx)
 	if who.MaxBytes == 0 {
 		return nil
 	}
-	before, err := s.directory(s.ctx, old)
+	before, err := readRoot(s.ctx, s.opts.Node.DAG, old)
 	if err != nil {
 		return fmt.Errorf("read the root directory of the files: %w", err)
 	}
@@ -38,17 +37,16 @@ func (s *fileSystem) checkGrowth(ctx context.Context, old cid.Cid, after ipld.No
 	if err != nil {
 		return fmt.Errorf("measure the files: %w", err)
 	}
-	is, err := after.Size()
-	if err != nil || is <= was {
-		return err
+	if size <= was {
+		return nil
 	}
 	if err := checkMayGrow(ctx); err != nil {
 		return err
 	}
 	pinned, err := s.opts.Consensus.UsageWithInterim(ctx, who.Name)
-	if err == nil && (is > who.MaxBytes || pinned.Bytes > who.MaxBytes-is) {
+	if err == nil && (size > who.MaxBytes || pinned.Bytes > who.MaxBytes-size) {
 		return fmt.Errorf("all files together must fit beside the pins: %w",
-			s.opts.Consensus.Quotas.OverBytes(who, is))
+			s.opts.Consensus.Quotas.OverBytes(who, size))
 	}
 	return err
 }

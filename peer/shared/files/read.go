@@ -19,6 +19,10 @@ import (
 // of whole directories, because it may be large.
 const maxIdleViews = 8
 
+// sparseReads is the number of reads of a tree that get sparse views. Together they cost about as
+// much as loading a large folder, which would be wasted if the tree changes again soon.
+const sparseReads = 4
+
 // view is a snapshot of the tree, with the directories that its readers have visited. It has one
 // reader at a time, because mfs locks a directory while it waits for a block.
 type view struct {
@@ -48,8 +52,9 @@ func (f *Files) Sync(ctx context.Context) error {
 // release at the end. It fetches no more blocks once ctx has ended.
 //
 // A later reader finds the visited directories in memory. Readers of whole directories (whole is
-// true) have views of their own.
-func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release func(), err error) {
+// true) have views of their own. paths are as for Begin.
+func (f *Files) Read(ctx context.Context, whole bool,
+	paths ...string) (root *mfs.Root, release func(), err error) {
 	s, err := f.systemOf(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -58,16 +63,32 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := s.viewOf(ctx, now.Root, whole)
+	if len(paths) > 0 && s.countRead(now.Root) > sparseReads {
+		paths = nil
+	}
+	v, err := s.viewOf(ctx, now.Root, whole, paths)
 	if err != nil {
 		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, v.cancel)
 	return v.root, func() {
-		if stop() {
+		if stop() && len(paths) == 0 {
 			s.keep(v, whole)
+		} else if len(paths) > 0 {
+			v.cancel()
 		}
 	}, nil
+}
+
+// countRead counts a read of some paths in a tree, and returns the count since the tree changed.
+func (s *fileSystem) countRead(root cid.Cid) int {
+	s.viewMu.Lock()
+	defer s.viewMu.Unlock()
+	if s.readRoot != root {
+		s.readRoot, s.reads = root, 0
+	}
+	s.reads++
+	return s.reads
 }
 
 // Fetch stores the blocks that lead to a path, and calls Prepare for its content. It delays no
@@ -85,7 +106,7 @@ func (f *Files) Fetch(ctx context.Context, path string) error {
 func (f *Files) lookUp(ctx context.Context, path string) (ipld.Node, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, f.timeout, errBlockTimeout)
 	defer cancel()
-	root, release, err := f.Read(ctx, false)
+	root, release, err := f.Read(ctx, false, path)
 	if err == nil {
 		defer release()
 		if entry, missed := mfs.Lookup(root, path); missed == nil {
@@ -101,8 +122,9 @@ func (f *Files) Root() (cid.Cid, error) {
 	return now.Root, err
 }
 
-// viewOf returns an idle view of c, or a new one.
-func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, error) {
+// viewOf returns an idle view of c, or a new one. With paths it is new, and serves only them.
+func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool,
+	paths []string) (*view, error) {
 	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
@@ -111,12 +133,16 @@ func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, 
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
 	}
 	key := viewKey{c, conf.Import, importconf.Of(conf)}
-	if v := s.takeIdle(key, whole); v != nil {
-		return v, nil
+	if len(paths) == 0 {
+		if v := s.takeIdle(key, whole); v != nil {
+			return v, nil
+		}
 	}
 	rootCtx, cancel := context.WithCancel(blocks.ForReader(s.ctx))
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := s.openRoot(rootCtx, c, nil, detachedDAG{s.opts.Node.DAG, func(error) {}})
+	tree := s.openSparse(rootCtx, conf, c, paths)
+	nodes := tree.DAG(s.opts.Node.DAG)
+	root, err := s.openRoot(rootCtx, tree.Root, nodes, nil, detachedDAG{nodes, func(error) {}})
 	if err != nil {
 		cancel()
 		return nil, cmp.Or(ctx.Err(), err)

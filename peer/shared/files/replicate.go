@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/quickest"
+	"github.com/underlay/underlay/peer/shared/files/sparse"
 )
 
 const (
@@ -48,12 +49,14 @@ func (s *fileSystem) replicate(ctx context.Context, base tree, next cid.Cid) err
 	if err := s.confirmCold(ctx, added); err != nil {
 		return errors.Join(err, <-synced)
 	}
-	lists, err := s.lists(ctx, added, listBytes)
-	if err != nil {
-		return errors.Join(err, <-synced)
+	others, need := otherVoters(s.opts.ID, voters)
+	var lists [][]byte
+	if need > 0 {
+		if lists, err = s.lists(ctx, added, listBytes); err != nil {
+			return errors.Join(err, <-synced)
+		}
 	}
 	defer s.held.protectList(base.Revision, added)() // on this peer too, even if the change fails
-	others, need := otherVoters(s.opts.ID, voters)
 	held, failures := s.ranking.Send(ctx, quickest.Request{Members: others, Need: need,
 		Call: func(ctx context.Context, id peer.ID) error {
 			return s.sendLists(ctx, id, base.Revision, lists)
@@ -79,11 +82,28 @@ func (s *fileSystem) syncBlocks(ctx context.Context) error {
 // newBlocks lists the blocks of one DAG that are not in another one, and fetches them from other
 // members. An unresponsive member may have more.
 func (s *fileSystem) newBlocks(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
-	found, err := s.fetchingDiff(ctx).find(ctx, base, next)
+	d := s.fetchingDiff(ctx)
+	if change := s.latest.Load(); change != nil && change.From == base && change.To == next {
+		d.old, d.new = s.onlyNamed(change, d.old), s.onlyNamed(change, d.new)
+	}
+	found, err := d.find(ctx, base, next)
 	if err != nil && !errors.Is(err, errInconclusive) {
 		return nil, fmt.Errorf("find the blocks of the change: %w", err)
 	}
 	return found, nil
+}
+
+// onlyNamed leaves out the links that a change has not touched, so that the difference reads no
+// large folder.
+func (s *fileSystem) onlyNamed(change *sparse.Change, all linksOf) linksOf {
+	return func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+		if named, wasSparse := change.Links[c]; wasSparse {
+			if has, err := s.blocks.Has(ctx, c); has || err != nil {
+				return named, err
+			}
+		}
+		return all(ctx, c)
+	}
 }
 
 // fetchingDiff returns a difference that fetches the blocks of the new DAG from other members.

@@ -19,8 +19,9 @@ import (
 const rootTimeout = 5 * time.Second
 
 // openRoot opens the directory as the root of a file system, as kubo does for its own. It fetches
-// missing blocks until ctx ends. A root that can be flushed needs publish, and must be closed.
-func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
+// missing blocks until ctx ends. It reads c from nodes, and the root uses dag. A root that can be
+// flushed needs publish, and must be closed.
+func (f *Files) openRoot(ctx context.Context, c cid.Cid, nodes ipld.NodeGetter, publish mfs.PubFunc,
 	dag ipld.DAGService) (*mfs.Root, error) {
 	conf, err := f.opts.Node.Repo.Config()
 	if err != nil {
@@ -30,7 +31,7 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of files: %w", err)
 	}
-	node, err := f.findRoot(ctx, c)
+	node, err := findRoot(ctx, nodes, c)
 	if errors.Is(err, errBlockTimeout) || ipld.IsNotFound(err) {
 		err = fmt.Errorf("%w; %s", err, lostRootRemedy)
 	}
@@ -56,22 +57,22 @@ const lostRootRemedy = "if it is lost, adopt an export that has it, or replace a
 	"POST /api/v0/files/chroot?confirm=true&arg=CID (without arg: an empty directory)"
 
 // findRoot reads a root directory within rootTimeout.
-func (f *Files) findRoot(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+func findRoot(ctx context.Context, nodes ipld.NodeGetter, c cid.Cid) (ipld.Node, error) {
 	search, cancel := context.WithTimeout(ctx, rootTimeout)
 	defer cancel()
-	node, err := f.directory(search, c)
+	node, err := readRoot(search, nodes, c)
 	if err != nil && search.Err() != nil && ctx.Err() == nil {
 		return nil, errBlockTimeout
 	}
 	return node, err
 }
 
-// directory reads a root directory. The empty one of a new tree may not be stored.
-func (f *Files) directory(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+// readRoot reads a root directory. The empty one of a new tree may not be stored.
+func readRoot(ctx context.Context, nodes ipld.NodeGetter, c cid.Cid) (ipld.Node, error) {
 	if empty := unixfs.EmptyDirNode(); c == empty.Cid() {
 		return empty, nil
 	}
-	return f.opts.Node.DAG.Get(ctx, c)
+	return nodes.Get(ctx, c)
 }
 
 // publishNothing replaces kubo's publisher of roots, which would silently retry forever. This

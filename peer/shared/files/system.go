@@ -10,9 +10,12 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/shared/files/sparse"
 )
 
 // fileSystem is one file system: the shared one, or a tenant's. Systems change independently.
@@ -25,8 +28,12 @@ type fileSystem struct {
 	mu     sync.Mutex
 	writer *writer // this peer's changes; nil if there are none or they are obsolete
 
+	latest atomic.Pointer[sparse.Change] // of the latest operation; see newBlocks
+
 	viewMu    sync.Mutex
 	idleViews map[bool][]*view // for partial and for full reads
+	readRoot  cid.Cid          // the tree of the latest read of paths
+	reads     int              // of paths in that tree
 
 	held      *heldTree
 	gcWaiting atomic.Bool // a collection waits for this peer to catch up

@@ -33,7 +33,10 @@ func (f *Files) Join(ctx context.Context) (
 		return nil, nil, err
 	}
 	defer s.unlockOp()
-	w, err := s.openWriter(ctx)
+	w, err := s.currentWriter(ctx)
+	if err == nil && w.root == nil {
+		err = s.openWriter(ctx, w, w.next, s.opts.Node.DAG)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
