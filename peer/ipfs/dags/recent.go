@@ -38,10 +38,3 @@ func (r *RecentCIDs) Add(c cid.Cid) {
 	copy(r.cids[1:], r.cids[:])
 	r.cids[0] = c
 }
-
-// Clear forgets all blocks. Call it when a collection may remove them.
-func (r *RecentCIDs) Clear() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	clear(r.cids[:])
-}
