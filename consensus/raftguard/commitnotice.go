@@ -123,6 +123,7 @@ func (g *Guard) AnnounceCommit() {
 		f.commitNotice.LeaderCommitIndex = known
 		notice := f.commitNotice
 		g.serving.Go(func() {
+			syncs.GrowStack()
 			_ = g.NetworkTransport.AppendEntries(id, f.target, &notice, new(raft.AppendEntriesResponse))
 		})
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Upstream: raft's dispatchLogs syncs new entries to the leader's log before it sends them, so a
@@ -55,6 +57,7 @@ func (g *Guard) SendEarly(entries []*raft.Log) {
 		a.req.LeaderCommitIndex = g.raft.CommitIndex()
 		n.early[id] = a
 		g.serving.Go(func() {
+			syncs.GrowStack()
 			defer close(a.done)
 			g.send(id, f.target, a)
 		})

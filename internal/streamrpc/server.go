@@ -110,7 +110,11 @@ func (s *server) start(ctx context.Context, f frame) error {
 	c := &servedCall{server: s, number: f.call, credited: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	request := f.body[len(f.body)-body.Len():]
-	if !s.endpoint.running.Go(func() { c.finish(handle(c, request)) }) {
+	serve := func() {
+		syncs.GrowStack()
+		c.finish(handle(c, request))
+	}
+	if !s.endpoint.running.Go(serve) {
 		c.cancel()
 		return errClosed
 	}

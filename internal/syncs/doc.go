@@ -1,3 +1,4 @@
 // Package syncs has small tools for goroutines, all of which end with a context or never block:
-// sleeping and backing off, sending, waking, running in parallel, and a gate for shutdowns.
+// sleeping and backing off, sending, waking, running in parallel, growing a stack, and a gate for
+// shutdowns.
 package syncs

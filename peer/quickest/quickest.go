@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -62,6 +63,7 @@ func (r *Ranking) Send(ctx context.Context, q Request) (succeeded int, failures 
 	call := func(ids []peer.ID) {
 		for _, id := range ids {
 			calls.Go(func() {
+				syncs.GrowStack()
 				outcomes <- outcome{id, request.Run(ctx, func() error { return q.Call(ctx, id) })}
 			})
 		}
