@@ -80,21 +80,55 @@ func (b *readBarriers) barrier(ctx context.Context) error {
 		return err
 	}
 	defer request.NoteWait(ctx, "the leader", time.Now())
-	r, err := b.joinRound()
+	reply, err := b.currentReadIndex(ctx)
 	if err != nil {
 		return err
 	}
-	if err := b.awaitRound(ctx, r); err != nil {
-		return err
-	}
-	err = b.awaitAgreement(ctx, r.reply.term)
+	err = b.awaitAgreement(ctx, reply.term)
 	if err == nil {
-		err = b.waitApplied(ctx, r.reply.index)
+		err = b.waitApplied(ctx, reply.index)
 	}
 	if errors.Is(err, errLeaderLost) {
 		return b.leaders.noLeader(err)
 	}
 	return err
+}
+
+// currentReadIndex returns a read index that was determined after the call.
+func (b *readBarriers) currentReadIndex(ctx context.Context) (readIndex, error) {
+	if index, ok := b.readIndexAsSoleVoter(); ok && ctx.Err() == nil {
+		return readIndex{index: index}, nil
+	}
+	r, err := b.joinRound()
+	if err != nil {
+		return readIndex{}, err
+	}
+	if err := b.awaitRound(ctx, r); err != nil {
+		return readIndex{}, err
+	}
+	return r.reply, nil
+}
+
+// readIndexAsSoleVoter is readIndexAsLeader for a leader that is a majority by itself, and has
+// completed raft's barrier in its term. Such a leader waits for nothing, so its reads need no
+// round. In any other case ok is false.
+func (b *readBarriers) readIndexAsSoleVoter() (index uint64, ok bool) {
+	term := b.barrierTerm.Load()
+	leader, _ := b.leaders.refresh() // empty if the disk is hung
+	if leader != b.id || b.raft.CurrentTerm() != term || !b.config.isSoleVoter() {
+		return 0, false
+	}
+	if !b.life.gate.Enter() {
+		return 0, false
+	}
+	defer b.life.gate.Leave()
+	b.grants.Record(term, b.id)
+	index, err := b.lastCommittedChange(term)
+	if err != nil { // the round reports a lasting failure
+		return 0, false
+	}
+	now, leads := b.leaders.leadingTerm()
+	return index, leads && now == term
 }
 
 // awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round
@@ -131,6 +165,7 @@ func (b *readBarriers) joinRound() (*readRound, error) {
 
 // runRounds runs rounds until no caller is waiting.
 func (b *readBarriers) runRounds() {
+	syncs.GrowStack()
 	for {
 		// Yield, so that other runnable goroutines can join this round with their barriers.
 		runtime.Gosched()

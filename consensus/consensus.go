@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -183,7 +182,7 @@ func (c *Consensus) startRaft() error {
 	transport.ReleaseDeadStreams(c.streams)
 	c.leaders = watchLeader(r, c.disk.isHung, &c.opts, c.life.closing)
 	c.createParts()
-	if len(c.RaftConfig.servers()) > 1 && slices.Equal(c.RaftConfig.Voters(), []peer.ID{c.id}) {
+	if len(c.RaftConfig.servers()) > 1 && c.RaftConfig.isSoleVoter() {
 		// A sole voter sends no vote requests, so the guard would never notice that its term is below its
 		// floor.
 		transport.RaiseTerm()

@@ -52,6 +52,8 @@ func (c *RaftConfig) IsMember(id peer.ID) bool {
 // Voters returns the members that have a vote.
 func (c *RaftConfig) Voters() []peer.ID { return c.withSuffrage(raft.Voter) }
 
+func (c *RaftConfig) isSoleVoter() bool { return slices.Equal(c.Voters(), []peer.ID{c.id}) }
+
 func (c *RaftConfig) nonVoters() []peer.ID { return c.withSuffrage(raft.Nonvoter) }
 
 // LastMembers returns the members in raft's latest configuration. Unlike Peers, it also works after
