@@ -124,6 +124,12 @@ func pinFailure(ctx context.Context, err error) error {
 
 // Unpin removes a pin; without recursive only a direct one.
 func (p *clusterPinner) Unpin(ctx context.Context, c cid.Cid, recursive bool) error {
+	// The commit compares the pin's revision, so only a refusal needs the current state.
+	if mode, _ := p.lookup(consensus.WithStale(ctx), c); recursive && mode != pin.NotPinned {
+		if err := p.pinset.Unpin(ctx, c); !errors.Is(err, state.ErrNotFound) {
+			return NoteFailure(ctx, err)
+		}
+	}
 	mode, err := p.lookup(ctx, c)
 	switch {
 	case err != nil:
