@@ -23,6 +23,9 @@ func withWrite(writes Writes, next http.Handler) http.Handler {
 			Spill:    t.stores && usesFiles(r) == filesUnused,
 			Announce: pinsUpload(r),
 		}
+		if pinsOneRoot(r) { // no holder fetches ahead, but each is offered a small root
+			o.Announce, o.Placed = true, true
+		}
 		if writes != nil && (o.Merge || o.Spill || o.Announce) {
 			ctx, write := writes.BeginWrite(r.Context(), o)
 			defer write.End()
@@ -30,4 +33,10 @@ func withWrite(writes Writes, next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// pinsOneRoot reports whether a request stores only the root of each DAG that it pins.
+func pinsOneRoot(r *http.Request) bool {
+	command := commandOf(r)
+	return command == "pin/add" || traitsOf(command).creates && option(r, "pin")
 }

@@ -32,3 +32,18 @@ func TestAddsMerge(t *testing.T) {
 		}
 	}
 }
+
+// A command that pins its roots offers them to the holders, which saves each of those a request.
+func TestCostOfSmallPins(t *testing.T) {
+	for command, want := range map[string]bool{
+		"pin/add": true, "block/put?pin=true": true, "dag/put?pin=true": true, "add": true,
+		"block/put": false, "dag/put?pin=false": false, "add?pin=false": false,
+	} {
+		var write lastWrite
+		withWrite(&write, http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(),
+			httptest.NewRequest(http.MethodPost, "/api/v0/"+command, nil))
+		if write.Announce != want {
+			t.Errorf("%s offers its root: %t", command, write.Announce)
+		}
+	}
+}

@@ -33,6 +33,7 @@ func budgets() []budget {
 		{"idle", cost{0, 11, 9, 0, 1550, 3500}, nil, 0},
 		{"pin", cost{3, 10, 20, 6, 1800, 4800}, (*costWork).pin, 1},
 		{"add", cost{6, 12.5, 29, 10, 3000, 28000}, (*costWork).add, 1},
+		{"dag put and pin rm", cost{9, 22, 54, 16, 4400, 11000}, (*costWork).putAndUnpin, 1},
 		{"S3 PUT", cost{6, 12.5, 43, 9, 2900, 31000}, (*costWork).put, 1},
 		// A second holder syncs the content before the commit, and the old pin is removed.
 		{"S3 overwrite", cost{6, 23, 64, 15, 4300, 33500}, (*costWork).overwrite, 1},
@@ -139,6 +140,15 @@ func (w *costWork) pin(p *Peer, n int) error {
 
 func (w *costWork) add(p *Peer, n int) error {
 	_, err := p.Add(testkit.Noise(uint64(n), costBytes), "")
+	return err
+}
+
+func (w *costWork) putAndUnpin(p *Peer, n int) error {
+	node, err := p.putDAG("pin=true", fmt.Sprintf(`{"number": %d}`, n))
+	if err != nil {
+		return err
+	}
+	_, err = p.RPC("pin/rm", node)
 	return err
 }
 

@@ -75,7 +75,8 @@ func TestARequestIsSeenOnAllPeers(t *testing.T) {
 		}
 	}
 	pinNew := func() {
-		block := c.Peers[0].mustPut(t, []byte("to be pinned "+rand.Text()))
+		// The holders must fetch the block, because it is too large for an offer.
+		block := c.Peers[0].mustPut(t, []byte(strings.Repeat(rand.Text(), 2000)))
 		call(c.Peers[0], "", "pin/add?arg="+block)
 		c.Acked(block)
 	}
