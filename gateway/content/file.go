@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/ordered"
 	"github.com/underlay/underlay/internal/traffic"
 )
 
@@ -112,7 +113,7 @@ func (cr *contentRequest) checkAllowance(size int64) error {
 
 // unreadable returns the error for a file that exists but is damaged, or is missing a block.
 func unreadable(err error) error {
-	if errors.Is(err, hot.ErrDamaged) {
+	if errors.Is(err, ordered.ErrDamaged) {
 		return pages.DamagedFile(err)
 	}
 	if status := statusOf(err); status != http.StatusNotFound &&

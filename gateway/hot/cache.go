@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/internal/memory"
+	"github.com/underlay/underlay/internal/ordered"
 )
 
 const (
@@ -24,6 +25,9 @@ const (
 	// readAheadShare is the divisor for the additional memory that all requests together may use for
 	// reading ahead.
 	readAheadShare = 8
+	// readAheadWindow is the maximum number of bytes that a request reads ahead. With
+	// Options.Distant it grows up to widestWindow.
+	readAheadWindow, widestWindow = 4 << 20, 12 << 20
 	// minMemory is the minimum size of a cache. With less, files of an ordinary size could not be
 	// read ahead.
 	minMemory = 8 << 20
@@ -57,15 +61,14 @@ type Cache struct {
 
 // cacheState is shared by the views of a cache.
 type cacheState struct {
-	o              Options
-	disabled       bool
-	nodes          *store[cid.Cid, *Node]
-	responses      *store[Key, *Response]
-	rules          *store[RulesFile, *Rules]
-	largestFile    int64        // largest file whose content is cached
-	readAheadBytes atomic.Int64 // bytes being read ahead
-	maxReadAhead   int64
-	slow           slowFiles
+	o           Options
+	disabled    bool
+	nodes       *store[cid.Cid, *Node]
+	responses   *store[Key, *Response]
+	rules       *store[RulesFile, *Rules]
+	largestFile int64 // largest file whose content is cached
+	readAhead   ordered.Limits
+	slow        slowFiles
 
 	compressed  *store[Compression, []byte]
 	largestCopy int64         // largest compressed file
@@ -88,15 +91,18 @@ func New(o Options) *Cache {
 	forResponses, forCompressed := o.Memory/responsesShare, o.Memory/compressedShare
 	forNodes := o.Memory - forResponses - forCompressed
 	s := &cacheState{o: o, disabled: off, largestFile: o.Memory / fileShare,
-		maxReadAhead: o.Memory / readAheadShare,
-		nodes:        newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
-		responses:    newStore(forResponses, weighResponse),
-		rules:        newStore(rulesMemory, func(_ RulesFile, r *Rules) uint32 { return r.weight }),
+		readAhead: ordered.Limits{Window: readAheadWindow, Shared: o.Memory / readAheadShare},
+		nodes:     newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
+		responses: newStore(forResponses, weighResponse),
+		rules:     newStore(rulesMemory, func(_ RulesFile, r *Rules) uint32 { return r.weight }),
 		compressed: newStore(forCompressed, func(_ Compression, body []byte) uint32 {
 			return uint32(nodeOverhead + len(body))
 		}),
 		largestCopy: forCompressed / fileShare, compressing: make(chan struct{}, maxCompressing),
 		pending: make(map[Compression]*pendingCopy)}
+	if o.Distant {
+		s.readAhead.Widest = widestWindow
+	}
 	return &Cache{cacheState: s}
 }
 

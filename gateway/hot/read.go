@@ -5,6 +5,8 @@ import (
 	"sort"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/ordered"
 )
 
 // Part is a range of a file.
@@ -21,53 +23,89 @@ func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 	if data, ok := c.inOneNode(p); ok {
 		return to(data)
 	}
-	s := c.open(ctx, p)
-	defer s.close()
-	if p.Local || p.timed {
-		s.get, s.getNext = c.nodeWithTimeout, c.nodeWithTimeout
+	if c.background {
+		c.slow.mark(ctx, p.Root)
 	}
-	if p.Local {
-		s.getNext, s.tentative = c.local, true
-	}
-	for left := p.Length; left > 0; s.getNext, s.tentative = s.get, false {
-		piece, err := s.next()
+	source := &partSource{cache: c, root: p.Root, keep: p.Size <= c.largestFile,
+		timed: p.Local || p.timed, tentative: p.Local}
+	o := ordered.Options{Source: source, Limits: &c.readAhead, Paused: source.paused}
+	r := ordered.Open(ctx, o, []ordered.Child{{Cid: p.Root, End: p.Size}}, p.From, p.Length)
+	defer r.Close()
+	for r.Left() > 0 {
+		piece, err := r.Next()
 		if err != nil {
 			return err
 		}
-		piece = piece[:min(int64(len(piece)), left)]
-		if err := to(piece); err != nil {
+		if source.tentative { // no other goroutine runs yet
+			source.tentative = false
+		}
+		if err := to(piece.Bytes()); err != nil {
 			return err
 		}
-		left -= int64(len(piece))
 	}
 	return nil
+}
+
+// partSource supplies the nodes for one call of Read.
+type partSource struct {
+	cache       *Cache
+	root        cid.Cid
+	keep, timed bool
+	tentative   bool // the read fails for lack of a local block, so it reads nothing ahead yet
+}
+
+func (s *partSource) paused() bool { return s.tentative || s.cache.slow.has(s.root) }
+
+// Local implements ordered.Source.
+func (s *partSource) Local(_ context.Context, id cid.Cid, _ int64) (*ordered.Node, bool) {
+	n, ok := s.cache.inMemory(id)
+	if !ok {
+		return nil, false
+	}
+	return &n.Node, true
+}
+
+// Fetch implements ordered.Source.
+func (s *partSource) Fetch(ctx context.Context, id cid.Cid) (_ *ordered.Node, err error) {
+	var n *Node
+	switch c := s.cache; {
+	case s.tentative:
+		n, err = c.load(ctx, id, s.keep, c.o.Local)
+	case s.timed:
+		n, err = c.nodeWithTimeout(ctx, id, s.keep)
+	default:
+		n, err = c.Node(ctx, id, s.keep)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &n.Node, nil
 }
 
 // inOneNode returns a part without an allocation, if one node in memory has all of it.
 func (c *Cache) inOneNode(p Part) ([]byte, bool) {
 	for {
 		n, ok := c.inMemory(p.Root)
-		if !ok || n.damaged || n.Size != p.Size {
+		if !ok || n.Damaged || n.Size != p.Size {
 			return nil, false
 		}
 		end := p.From + p.Length
-		if end <= int64(len(n.data)) {
-			return n.data[p.From:end], true
+		if end <= int64(len(n.Data)) {
+			return n.Data[p.From:end], true
 		}
-		it := item{node: n,
-			next: sort.Search(len(n.children), func(i int) bool { return n.children[i].end >= end })}
-		last := it.child()
-		if last.from > p.From {
+		last := sort.Search(len(n.Children), func(i int) bool { return n.Children[i].End >= end })
+		var from int64
+		if last > 0 {
+			from = n.Children[last-1].End
+		}
+		if from > p.From {
 			return nil, false
 		}
-		p.Root = last.cid
-		p.Size = last.to - last.from
-		p.From -= last.from
+		p.Root = n.Children[last].Cid
+		p.Size = n.Children[last].End - from
+		p.From -= from
 	}
 }
-
-// getNode returns a node. keep puts content into the cache; inner nodes are always cached.
-type getNode func(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
 
 // inMemory returns a cached node.
 func (c *Cache) inMemory(id cid.Cid) (*Node, bool) {
@@ -75,15 +113,9 @@ func (c *Cache) inMemory(id cid.Cid) (*Node, bool) {
 	return c.nodes.get(id)
 }
 
-// local returns a node from memory or from the local disk.
-func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
-	if n, ok := c.inMemory(id); ok {
-		return n, nil
-	}
-	return c.load(ctx, id, keep, c.o.Local)
-}
-
-// Node returns a node from memory, from the disk or from another peer; see getNode for keep.
+// Node returns a node from memory, from the disk or from another peer. keep puts content into the
+// cache; inner nodes are always cached.
+//
 // Concurrent callers share a load, but each one waits only as long as its own context lasts.
 func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
 	if c.background {
@@ -111,7 +143,7 @@ func (c *Cache) load(ctx context.Context, id cid.Cid, keep bool, from getBlock) 
 		return nil, err
 	}
 	n := decode(b)
-	if !c.disabled && (keep || len(n.data) == 0) {
+	if !c.disabled && (keep || len(n.Data) == 0) {
 		c.nodes.put(id, n, generation, c.o.Generation)
 	}
 	return n, nil

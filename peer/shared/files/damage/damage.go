@@ -2,7 +2,7 @@
 //
 // Upstream: that reader skips the data of a node with links, and reports success. Boxo's modifier
 // makes such nodes; see package safewrite. The checks here look at the nodes that a reader gets
-// anyway, and agree with the gateway's (package hot).
+// anyway, and agree with those of package ordered.
 package damage
 
 import (

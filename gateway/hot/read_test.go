@@ -21,6 +21,7 @@ import (
 	"github.com/ipfs/go-cid"
 	format "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/internal/ordered"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -128,7 +129,7 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 		if most := source.most.Load(); most > readAheadWindow/blockSize+2 {
 			t.Errorf("%d blocks are read at the same time", most)
 		}
-		if readAheadBytes := c.readAheadBytes.Load(); readAheadBytes != 0 {
+		if readAheadBytes := c.readAhead.Used(); readAheadBytes != 0 {
 			t.Errorf("%d bytes are still accounted as read ahead", readAheadBytes)
 		}
 	})
@@ -146,16 +147,17 @@ func TestWindowGrowsForAVisitorWhoWaits(t *testing.T) {
 	}{
 		"waiting visitor": {true, delay, 0, 256 << 20, widestWindow},
 		"slow visitor":    {true, delay, delay, 256 << 20, readAheadWindow},
-		"slow line":       {true, 2 * slowRead, 0, 256 << 20, readAheadWindow},
+		"slow line":       {true, 2 * time.Second, 0, 256 << 20, readAheadWindow},
 		"little memory":   {true, delay, 0, 12 << 20 * readAheadShare, 6 << 20},
 		"no cold packs":   {false, delay, 0, 256 << 20, readAheadWindow},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCache(&remoteBlocks{inner: store, delay: tc.delay}, tc.memory)
-			c.o.Distant = tc.distant
+			o := newCache(&remoteBlocks{inner: store, delay: tc.delay}, tc.memory).o
+			o.Distant = tc.distant
+			c := New(o)
 			var most int64
 			testkit.Must(t, c.Read(t.Context(), whole, func([]byte) error {
-				most = max(most, c.readAheadBytes.Load())
+				most = max(most, c.readAhead.Used())
 				time.Sleep(tc.pause)
 				return nil
 			}))
@@ -225,7 +227,8 @@ func TestMemoryIsBounded(t *testing.T) {
 				if !bytes.Equal(got, content) {
 					t.Errorf("file %d: %d bytes", i, len(got))
 				}
-				if used := c.nodes.WeightedSize() + c.responses.WeightedSize(); used > memory+2*largestBlock {
+				used := c.nodes.WeightedSize() + c.responses.WeightedSize()
+				if used > memory+2*ordered.LargestLeaf {
 					t.Errorf("%d bytes are in memory", used)
 				}
 			})
@@ -257,7 +260,7 @@ func TestFetchesAreShared(t *testing.T) {
 		synctest.Wait()
 		for range 10 {
 			all.Go(func() {
-				if n, err := c.Node(t.Context(), root, true); err != nil || !bytes.Equal(n.data, content) {
+				if n, err := c.Node(t.Context(), root, true); err != nil || !bytes.Equal(n.Data, content) {
 					t.Errorf("another request gets %v", err)
 				}
 			})
@@ -326,10 +329,10 @@ func TestContradictoryNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newCache(store, 0)
-	s := c.open(t.Context(), Part{Root: long.Cid(), Size: 1 << 40, Length: 1 << 40})
-	defer s.close()
-	if piece, err := s.next(); !errors.Is(err, errSizes) {
-		t.Errorf("a child that is smaller than its node says: %q, %v", piece, err)
+	err = c.Read(t.Context(), Part{Root: long.Cid(), Size: 1 << 40, Length: 1 << 40},
+		func(piece []byte) error { return errors.New("got " + string(piece)) })
+	if !errors.Is(err, ordered.ErrSizes) {
+		t.Errorf("a child that is smaller than its node says: %v", err)
 	}
 }
 
