@@ -47,8 +47,8 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
 		CheckCopies: p.CheckCopies, Sealer: p.Secrets(), Cold: ipfs.ColdReads(p.Node()),
-		DefaultKind: o.DefaultKind,
-		Collect:     func(ctx context.Context) error { _, err := p.API().RepoGC(ctx); return err }})
+		DefaultKind: o.DefaultKind, Blocks: p.Node().Blockstore,
+		Collect: func(ctx context.Context) error { _, err := p.API().RepoGC(ctx); return err }})
 	p.Replicated().Quotas.SetInterimFinder(store.InterimPins)
 	o.Sites.UseBuckets(store.BucketOfSite)
 	o.Accounts.UsePrivateObjects(store.HasPrivateObjects)

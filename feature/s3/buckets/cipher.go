@@ -10,7 +10,10 @@ import (
 	"io"
 	"math/bits"
 
+	blocks "github.com/ipfs/go-block-format"
 	pool "github.com/libp2p/go-buffer-pool"
+
+	"github.com/underlay/underlay/internal/ordered"
 )
 
 // Private content is encrypted before it becomes blocks. Each upload has a random key, which its
@@ -91,20 +94,25 @@ type leafRange struct {
 	stream cipher.Stream // decrypts data; nil if the leaf is not encrypted
 }
 
-// rangeOf returns the range [from, to) of the file bytes in a leaf.
-func (k contentKey) rangeOf(leaf []byte, from, to int64) (leafRange, error) {
-	head := 0
-	if k.block != nil {
-		head = aes.BlockSize
+// decode decodes a block of a file. The size of an encrypted leaf leaves out its counter.
+func (k contentKey) decode(b blocks.Block) (*ordered.Node, error) {
+	node, err := ordered.Decode(b)
+	if err != nil {
+		return nil, errUnread(b.Cid(), err)
 	}
-	if int64(len(leaf)-head) < to {
-		return leafRange{}, fmt.Errorf("it has %d bytes, and its file needs %d", len(leaf), int64(head)+to)
+	if k.block != nil && len(node.Children) == 0 {
+		node.Size -= aes.BlockSize
 	}
-	r := leafRange{data: leaf[head:][from:to]}
-	if k.block != nil {
-		r.stream = k.streamAt(leaf[:head], from)
+	return node, nil
+}
+
+// rangeOf returns the file bytes in a piece of a leaf from decode.
+func (k contentKey) rangeOf(p ordered.Piece) leafRange {
+	if k.block == nil {
+		return leafRange{data: p.Bytes()}
 	}
-	return r, nil
+	counter, data := p.Leaf.Data[:aes.BlockSize], p.Leaf.Data[aes.BlockSize:]
+	return leafRange{data[p.From:p.To], k.streamAt(counter, p.From)}
 }
 
 // streamAt returns the key stream of a leaf from an offset.

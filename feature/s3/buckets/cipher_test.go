@@ -10,10 +10,12 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/internal/ordered"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -88,16 +90,14 @@ func TestStoredLeaf(t *testing.T) {
 	leaf := unhex("f0f1f2f3f4f5f6f7f8f9fafbfcfdfeff" +
 		"601ec313775789a5b7a7f504bbf3d228f443e3ca4d62b59aca84e990cacaf5c5")
 	want := unhex("6bc1bee22e409f96e93d7e117393172aae2d8a571e03ac9c9eb76fac45af8e51")
+	node, err := contentKey{block: block}.decode(merkledag.NewRawNode(leaf))
+	testkit.Must(t, err)
 	for from := range int64(len(want)) {
-		p, err := contentKey{block: block}.rangeOf(leaf, from, int64(len(want)))
-		testkit.Must(t, err)
+		p := contentKey{block: block}.rangeOf(ordered.Piece{Leaf: node, From: from, To: node.Size})
 		got := make([]byte, len(want))
 		if got = got[:p.take(got)]; !bytes.Equal(got, want[from:]) {
 			t.Errorf("from %d: got %x, want %x", from, got, want[from:])
 		}
-	}
-	if _, err := (contentKey{block: block}).rangeOf(leaf, 0, 33); err == nil {
-		t.Error("a leaf that is too short was read")
 	}
 
 	last := bytes.Repeat([]byte{0xff}, aes.BlockSize) // the counter wraps around

@@ -29,7 +29,8 @@ import (
 func TestTree(t *testing.T) {
 	t.Parallel()
 	for _, leaves := range []int{0, 1, 2, maxLinks, maxLinks + 1, maxLinks*maxLinks + 1} {
-		dag, data := dagtest.Mock(), make([]byte, 2*leaves)
+		stored := dagtest.Bserv()
+		dag, data := merkledag.NewDAGService(stored), make([]byte, 2*leaves)
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
 		ours := &fileBuilder{to: Target{dag: dag}}
 		for some := range slices.Chunk(slices.Collect(slices.Chunk(data, 2)), blockhash.Lanes) {
@@ -47,7 +48,7 @@ func TestTree(t *testing.T) {
 			t.Errorf("%d leaves: got %+v, want %s of %d bytes", leaves, got, want.Cid(), size)
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
-		b := &Bucket{s: New(Options{DAG: dag})}
+		b := &Bucket{s: New(Options{DAG: dag, Blocks: stored.Blockstore()})}
 		r, err := b.Open(authz.AsOperator(t.Context()), got, from, to-from)
 		testkit.Must(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {

@@ -23,7 +23,8 @@ func storeOf(t testing.TB, p *peer.Peer) *Store {
 		Logger: slog.New(slog.DiscardHandler)})
 	testkit.Must(t, err)
 	s := New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
-		DAG: p.Node().DAG, Owner: func(id string) authz.Owner { return authz.Owner{Name: id} },
+		Blocks: p.Node().Blockstore,
+		DAG:    p.Node().DAG, Owner: func(id string) authz.Owner { return authz.Owner{Name: id} },
 		Now: p.Now, CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		Documents: noReaders{}, DefaultKind: OnIPFS})
 	p.Replicated().Quotas.SetInterimFinder(s.InterimPins)

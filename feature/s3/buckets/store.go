@@ -13,8 +13,8 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ipfs/boxo/blockstore"
 	ipld "github.com/ipfs/go-ipld-format"
-	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/underlay/underlay/api"
@@ -25,6 +25,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/internal/ordered"
 	"github.com/underlay/underlay/peer/ipfs/coldread"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -36,6 +37,7 @@ type Options struct {
 	Pins      *pins.Pinset
 	Sites     *sites.Sites
 	DAG       ipld.NodeGetter                  // reads blocks from any member
+	Blocks    blockstore.Blockstore            // this peer's
 	Cold      *coldread.Reads                  // may be nil
 	Owner     func(account string) authz.Owner // returns an account with its quota
 	Now       func() time.Time                 // the cluster's time, from all members' clocks
@@ -63,7 +65,7 @@ type Store struct {
 	extraPins    uint64             // the constant maxExtraPins; tests lower it
 	preparing    singleflight.Group // merges concurrent calls of prepareReplacement
 	lastDecoded  atomic.Pointer[decodedBucket]
-	wideReaders  *semaphore.Weighted
+	readLimits   *ordered.Limits
 	checkedSites atomic.Bool // true once this leader has checked all websites for hidden objects
 }
 
@@ -72,7 +74,7 @@ func New(o Options) *Store {
 	checked, _ := lru.New[string, checkedDocuments](maxCachedFaults) // fails only if the size is 0
 	recent, _ := lru.New[string, *cachedBucket](maxCachedBuckets)
 	return &Store{o: o, faultCache: checked, bucketCache: recent, rewriteSlice: time.Second,
-		extraPins: maxExtraPins, wideReaders: semaphore.NewWeighted(wideReaders),
+		extraPins: maxExtraPins, readLimits: readLimits(o),
 		buckets: records.Table[Settings]{State: o.State,
 			Prefix: space.BucketSettings, Codec: settingsCodec()}}
 }

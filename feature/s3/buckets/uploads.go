@@ -319,21 +319,24 @@ func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Conten
 		aligned = aligned && size%leafBytes == 0
 		size += file.Size
 	}
-	r, err := b.newReader(ctx, 0, size, files...)
-	if err != nil {
-		return Content{}, err
-	}
-	defer r.Close()
 	if !aligned && size <= maxRechunk && to.key.block == nil {
-		return FromReader(r)(ctx, to)
-	}
-	t := &fileBuilder{to: to}
-	for r.left > 0 {
-		leaf, err := r.next()
+		r, err := b.newReader(ctx, 0, size, files...)
 		if err != nil {
 			return Content{}, err
 		}
-		if err := t.add(ctx, 0, leaf.fileNode); err != nil {
+		defer r.Close()
+		return FromReader(r)(ctx, to)
+	}
+	reading, members, end := b.newFetcher(ctx, files[0])
+	defer end()
+	t := &fileBuilder{to: to}
+	for _, file := range files {
+		root, err := b.rootOf(file)
+		if err != nil {
+			return Content{}, err
+		}
+		err = members.eachLeaf(reading, root, func(leaf fileNode) error { return t.add(ctx, 0, leaf) })
+		if err != nil {
 			return Content{}, err
 		}
 	}
