@@ -1,11 +1,14 @@
 package rpc
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"path"
 
+	"github.com/ipfs/boxo/ipld/merkledag"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/boxo/mfs"
 	cmds "github.com/ipfs/go-ipfs-cmds"
@@ -13,6 +16,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/commands/cmdenv"
 
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/shared/files/damage"
 	"github.com/underlay/underlay/peer/shared/files/safewrite"
 )
@@ -61,14 +65,31 @@ func readFile(refuse cmds.Function) cmds.Function {
 		case !limited:
 			count = math.MaxInt64
 		}
-		content, err := damage.Read(req.Context, node.DAG, root, offset, count)
+		content, err := openRange(req.Context, node, root, size, offset, count)
 		if errors.Is(err, uio.ErrCantReadSymlinks) {
 			return refuse(req, res, env)
 		} else if err != nil {
 			return err
 		}
+		if _, inBlocks := content.(*fileStream); inBlocks {
+			res = sendDirectly(req, res)
+		}
 		return res.Emit(content)
 	}
+}
+
+// openRange is damage.Read, with a fileStream for a regular file. Its session would bypass kubo's
+// denylists.
+func openRange(ctx context.Context, node *core.IpfsNode, root ipld.Node,
+	size, offset, count int64) (io.Reader, error) {
+	original := func() (io.Reader, error) { return damage.Read(ctx, node.DAG, root, offset, count) }
+	regular := regularRoot(root, size)
+	if regular == nil || ipfs.DenylistsOf(node) != nil {
+		return original()
+	}
+	from := commandBlocks{ctx, node.Blockstore, merkledag.NewSession(ctx, node.DAG)}
+	stream := from.openFile(regular, offset, count, original)
+	return stream, stream.seek(offset)
 }
 
 // flushWithDamage keeps files/flush from replacing a damaged root by its only raw leaf. That would

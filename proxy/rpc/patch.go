@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/go-cid"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	corecommands "github.com/ipfs/kubo/core/commands"
@@ -31,8 +32,9 @@ var patchCommands = sync.OnceFunc(func() {
 	patch(block, "put", withBoundedInputs(block.Subcommands["put"].Run))
 	patch(dag, "put", withBoundedInputs(dag.Subcommands["put"].Run))
 	patch(dag, "import", withSmallBatches(dag.Subcommands["import"].Run))
-	patch(corecommands.Root, "cat", failIfDamaged(corecommands.CatCmd.Run))
-	patch(corecommands.Root, "get", failIfDamaged(corecommands.GetCmd.Run))
+	patch(corecommands.Root, "cat", failIfDamaged(withFileStreams(corecommands.CatCmd.Run)))
+	patch(corecommands.Root, "get", failIfDamaged(withFileStreams(corecommands.GetCmd.Run)))
+	patch(dag, "export", withPlainWalk(dag.Subcommands["export"].Run))
 	files := corecommands.FilesCmd
 	patch(files, "read", readFile(files.Subcommands["read"].Run))
 	patch(files, "flush", flushWithDamage(files.Subcommands["flush"].Run))
@@ -86,9 +88,11 @@ type callOptions struct {
 	acks  *acks
 	links *sync.Map // see withLinkCache
 
-	denylists  *ipfs.Denylists     // see denyOffline
-	onResolved func(cid.Cid)       // see reportingResolver
-	forPaths   exchange.Downloader // replaces the network while paths are resolved; see withoutSearch
+	denylists  *ipfs.Denylists       // see denyOffline
+	output     http.ResponseWriter   // see sendDirectly
+	observed   blockstore.Blockstore // reports its reads to package readahead
+	onResolved func(cid.Cid)         // see reportingResolver
+	forPaths   exchange.Downloader   // replaces the network for paths; see withoutSearch
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }

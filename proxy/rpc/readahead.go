@@ -51,12 +51,12 @@ func readingAhead(k kubo, node *core.IpfsNode, service *readahead.Service) (http
 		return nil, err
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		commands.ServeHTTP(w, withWrapper(r, readAheadInto(w, service)))
+		commands.ServeHTTP(w, withWrapper(r, readAheadWith(service)))
 	}), nil
 }
 
-// readAheadInto returns the wrapper of a command that walks DAGs, and whose response is w.
-func readAheadInto(w http.ResponseWriter, service *readahead.Service) wrapper {
+// readAheadWith returns the wrapper of a command that walks DAGs.
+func readAheadWith(service *readahead.Service) wrapper {
 	return func(run cmds.Function) cmds.Function {
 		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 			scope := scopeOf(req)
@@ -64,9 +64,10 @@ func readAheadInto(w http.ResponseWriter, service *readahead.Service) wrapper {
 			defer reader.Close()
 			changed := *req
 			changed.Context = callopts.With(ctx, func(o *callOptions) {
+				o.observed = service.Blocks.Blockstore()
 				o.onResolved = func(c cid.Cid) { reader.Add(readahead.Link{Cid: c, Scope: scope}) }
 			})
-			return run(&changed, &directEmitter{ResponseEmitter: res, w: w}, env)
+			return run(&changed, res, env)
 		}
 	}
 }

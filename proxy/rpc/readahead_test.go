@@ -41,7 +41,7 @@ func TestRoundTripsOfColdCommands(t *testing.T) {
 		{"ls?size=false&resolve-type=false", content.Tree(100), 1},
 		{"cat?", content.File(400), 404},
 		{"cat?offset=204800", content.File(400), 203},
-		{"cat?length=178176", content.File(400), 178}, // kubo reads all three inner nodes
+		{"cat?length=178176", content.File(400), 176},
 	} {
 		url := server.URL + "/api/v0/" + c.command + "&arg=" + c.root.Cid().String()
 		cold, warm := proxytest.Do(t, http.MethodPost, url, nil),

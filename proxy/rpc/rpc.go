@@ -91,7 +91,8 @@ func New(o Options) (*API, error) {
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
-		next = withContextIf(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.intercept(next)))
+		next = withContextIf(o.Unpinned, storesUnpinned,
+			requirePinset(o.Pinset, withOutput(files.intercept(next))))
 		return withContextIf(o.ForReads, onlyReads, settings.intercept(proxy.WithConsistency(
 			withAllOwners(withAcks(withWrite(o.Writes, withColdRules(next)))))))
 	}

@@ -39,7 +39,11 @@ func TestKuboDenylists(t *testing.T) {
 	}
 	name, folder := publish("self", "/ipfs/"+dir+"/open"), publish("folder", "/ipfs/"+dir)
 	indirect := publish("indirect", name)
+	const leaf = "denied leaf" // the second of a file
+	long := p.mustAdd(t, []byte("public leaf"+leaf), "raw-leaves=true&chunker=size-11")
+	must(p.RPC("files/cp", "/ipfs/"+long, "/long"))
 	appendRules(t, filepath.Join(home, "ipfs/denylists/own.deny"), "/ipfs/"+file,
+		"/ipfs/"+p.mustAdd(t, []byte(leaf), "raw-leaves=true"),
 		"/ipfs/"+dir+"/path", name, folder+"/open", "/ipns/denied.example")
 	Eventually(t, time.Minute, func() error { return wantDenied(p, "cat?arg=/ipns/denied.example") })
 
@@ -57,13 +61,16 @@ func TestKuboDenylists(t *testing.T) {
 				"object/diff?arg="+dir+"&arg=%s", "object/patch/add-link?arg="+dir+"&arg=x&arg=%s")
 			checkDenied(t, client, offline, append(names, "denied.example"), "name/resolve?arg=%s",
 				"name/resolve?nocache=true&arg=%s", "name/resolve?stream=true&arg=%s")
-			checkDenied(t, client, offline, []string{dir}, "dag/export?arg=%s")
+			checkDenied(t, client, offline, []string{dir, long}, "dag/export?arg=%s")
 			for _, open := range []string{dir + "/open", "/ipns/open.example"} {
 				must(client.RPC("cat", open, offline))
 			}
 			must(client.RPC("ls", folder, offline))
 		}
 		checkDenied(t, p, offline, []string{"true"}, "name/resolve?recursive=%s") // of self
+		if got, err := p.RPC("files/read", "/long", offline); err == nil {
+			t.Errorf("files read with %s does not stop at a denied leaf: %q", offline, got)
+		}
 	}
 	checkDenied(t, p, "", []string{indirect}, "cat?arg=%s", "name/resolve?arg=%s")
 	if car := must(p.RPC("dag/export", dir, "local-only=true")); strings.Contains(car, "by its CID") ||

@@ -4,7 +4,8 @@
 // Promise: only the store sees the buffer. An exchange would pass a block on to other readers, who
 // may keep it.
 //
-// Not promised: kubo's denylists, which its sessions bypass too.
+// Not promised: kubo's denylists. Its sessions bypass them too, so a caller that replaces any other
+// reader must not use this package while the node has lists.
 package localread
 
 import (
