@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -97,13 +98,16 @@ func (c *Client) Archive(ctx context.Context, path string, f func(io.Reader) err
 	return c.copy(ctx, "get", path, f)
 }
 
+// contentBuffer is the size of reads from a stream of content. An extractor reads 4 KiB at a time.
+const contentBuffer = 256 << 10
+
 func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reader) error) error {
 	body, err := c.open(ctx, rpc(command, path))
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	if err := f(body); err != nil {
+	if err := f(bufio.NewReaderSize(body, contentBuffer)); err != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
 	_, err = io.Copy(io.Discard, body) // an error in the trailer appears only at the end
