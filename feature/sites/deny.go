@@ -21,8 +21,8 @@ func (s *Sites) deny(ctx context.Context, a *attempt) (err error) {
 	who := authz.OwnerOf(ctx)
 	for i, v := range a.after.Versions {
 		denied := denies(a.after, v)
-		repeated := slices.IndexFunc(a.after.Versions, sameContent(v)) < i
-		if repeated || denied == denies(a.before.Site, v) {
+		// The search for an earlier version with the same content decodes CIDs, so it comes last.
+		if denied == denies(a.before.Site, v) || slices.IndexFunc(a.after.Versions, sameContent(v)) < i {
 			continue
 		}
 		var more []pinset.Op
