@@ -63,11 +63,15 @@ func (v view) visible(r records.Record[Key]) (bool, error) {
 	if r.Revision == 0 {
 		return false, nil
 	}
+	who := authz.OwnerOf(v.ctx)
+	if !who.Tenant { // the owner of the key makes no difference, and kubo may search all keys
+		return who.May(authz.See, authz.KindKey, authz.Anybody), nil
+	}
 	owner, err := v.keys.Owner(v.ctx, r.Value.Name)
 	if err != nil {
 		return false, err
 	}
-	return authz.OwnerOf(v.ctx).May(authz.See, authz.KindKey, owner.Value), nil
+	return who.May(authz.See, authz.KindKey, owner.Value), nil
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
