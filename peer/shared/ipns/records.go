@@ -33,13 +33,8 @@ const unknownNameTimeout = 2 * time.Second
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
 // it. The result includes every change acknowledged before the call, unless ctx is stale.
 func (s *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
-	err = s.catchUp(ctx, name)
-	if ctx.Err() != nil {
-		return nil, false, ctx.Err()
-	}
-	if err != nil {
-		return nil, false, s.o.OnError(ctx, httperr.With(http.StatusServiceUnavailable,
-			fmt.Errorf("read record of a name: %w", err)))
+	if err := s.catchUpError(ctx, s.catchUp(ctx, name)); err != nil {
+		return nil, false, err
 	}
 	for _, prefix := range []string{publishedPrefix, storedPrefix} {
 		value, err := s.appliedValue(ctx, prefix+name.String())
@@ -86,6 +81,15 @@ func (s *Service) catchUp(ctx context.Context, name ipns.Name) error {
 		return ctx.Err()
 	}
 	return nil
+}
+
+// catchUpError returns a request's error for the result of its wait for the leader, or nil.
+func (s *Service) catchUpError(ctx context.Context, err error) error {
+	if ctx.Err() != nil || err == nil {
+		return ctx.Err()
+	}
+	return s.o.OnError(ctx, httperr.With(http.StatusServiceUnavailable,
+		fmt.Errorf("read record of a name: %w", err)))
 }
 
 // appliedValue returns a value from this peer's applied state. A missing value has no data.

@@ -57,6 +57,7 @@ type Service struct {
 	period    time.Duration      // pause between two publications of a record
 	lifetime  time.Duration      // of a republished record
 	siteCache *lru.Cache[string, records.Record[keys.Site]]
+	direct    *lru.Cache[string, directTarget] // by address
 
 	deliveries deliveries
 	links      dnsLinks
@@ -76,6 +77,10 @@ func New(o Options) (*Service, error) {
 	s := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
 		lifetime: republisher.DefaultRecordLifetime}
 	s.siteCache, err = lru.New[string, records.Record[keys.Site]](siteCacheSize)
+	if err != nil {
+		return nil, err
+	}
+	s.direct, err = lru.New[string, directTarget](directCacheSize)
 	if err != nil {
 		return nil, err
 	}

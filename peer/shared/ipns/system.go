@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -49,6 +49,11 @@ func (s *nameSystem) Resolve(ctx context.Context, p path.Path,
 func (s *nameSystem) ResolveAsync(ctx context.Context, p path.Path,
 	options ...namesys.ResolveOption) <-chan namesys.AsyncResult {
 	out := make(chan namesys.AsyncResult, 1)
+	if found, done := s.resolveCached(ctx, p); done {
+		out <- found
+		close(out)
+		return out
+	}
 	go func() {
 		defer close(out)
 		if err := request.Run(ctx, func() error {
@@ -125,8 +130,11 @@ func (s *nameSystem) step(ctx context.Context, p path.Path,
 			upstream, found.Err = s.searches.of(stored)
 			done = found.Err != nil
 		case trustRecord:
-			found.Path, found.TTL, found.Err = target(stored, p, s.o.Now())
-			found.LastMod, done = time.Now(), true
+			var to recordTarget
+			if to, found.Err = decodeTarget(stored); found.Err == nil {
+				found = to.resolve(p, s.o.Now())
+			}
+			done = true
 		}
 	}
 	if !done && s.public && isDomain(p) {
@@ -150,6 +158,8 @@ func (s *nameSystem) resolveOwn(ctx context.Context,
 	if !p.Mutable() {
 		return result, nil, false
 	}
+	// The cache needs reads that are at least as new as the revision.
+	ctx, revision := consensus.WithoutReadSnapshot(ctx), s.leasedRevision()
 	name, known, err := s.lookUp(ctx, p.Segments()[1])
 	if err != nil || !known {
 		return namesys.AsyncResult{Err: err}, nil, err != nil // a domain
@@ -172,7 +182,14 @@ func (s *nameSystem) resolveOwn(ctx context.Context,
 	case shown.Gone != nil:
 		result.Err = errGone
 	case ours && !preview:
-		result.Path, result.TTL, result.Err = target(raw, p, s.o.Now())
+		to, err := decodeTarget(raw)
+		if err != nil {
+			return namesys.AsyncResult{Err: err}, nil, true
+		}
+		if !s.public && !to.base.Mutable() {
+			s.direct.Add(p.Segments()[1], directTarget{to, revision})
+		}
+		result = to.resolve(p, s.o.Now())
 	case shown.Label == "" || shown.Plain:
 		return result, raw, false
 	default: // a preview, or the record has expired while the cluster was off
@@ -186,30 +203,6 @@ func (s *nameSystem) resolveOwn(ctx context.Context,
 	}
 	result.LastMod = time.Now() // as kubo does for a new record
 	return result, nil, true
-}
-
-// target returns the path to which a record resolves p, and how long that may be cached.
-func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, error) {
-	rec, err := ipns.UnmarshalRecord(raw)
-	if err != nil {
-		return nil, 0, err
-	}
-	base, err := rec.Value()
-	if err != nil {
-		return nil, 0, err
-	}
-	ttl, err := rec.TTL()
-	if err != nil {
-		ttl = namesys.DefaultResolverCacheTTL
-	}
-	if end, err := rec.Validity(); err == nil {
-		ttl = min(ttl, end.Sub(now))
-	}
-	joined, err := join(base, p)
-	if err != nil {
-		return nil, 0, err
-	}
-	return joined, max(ttl, zeroTTL), nil
 }
 
 // join replaces the name in p with base.
