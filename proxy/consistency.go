@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/fault"
@@ -22,7 +23,10 @@ const (
 // the query before next sees the request.
 func WithConsistency(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		query := r.URL.Query()
+		var query url.Values
+		if HasParameter(r, parameter) {
+			query = r.URL.Query()
+		}
 		switch level := cmp.Or(query.Get(parameter), r.Header.Get(header)); level {
 		case "", "linearizable":
 		case "stale":

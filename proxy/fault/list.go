@@ -38,7 +38,7 @@ func CheckFilters(r *http.Request, applied ...string) error {
 			return name == filter ||
 				hasKey && strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
 		}
-		if !slices.ContainsFunc(applied, matches) && isFilter(name) {
+		if name != kuboArgument && !slices.ContainsFunc(applied, matches) && isFilter(name) {
 			return Errorf(http.StatusBadRequest, "parameter %.40q invalid: this list does not apply it, "+
 				"so leave it out; its filters are: %s", name, cmp.Or(strings.Join(applied, ", "), "none"))
 		}

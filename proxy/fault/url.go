@@ -59,10 +59,15 @@ func CheckIDs(r *http.Request) error {
 	return nil
 }
 
+// kuboArgument is the parameter with the arguments of kubo's commands. It resembles no other name,
+// and comparing it with all of them would slow down every command.
+const kuboArgument = "arg"
+
 // CheckNames refuses a misspelled parameter. Otherwise a pin with expire_in would never expire. It
 // accepts other unknown names, because some clients send them.
 func CheckNames(r *http.Request, known []string) error {
 	query := r.URL.Query()
+	delete(query, kuboArgument)
 	for name := range query {
 		if meant := human.Misspelled(name, known); meant != "" && !query.Has(meant) {
 			return Errorf(http.StatusBadRequest, "unknown parameter %q: did you mean %s?", name, meant)

@@ -12,6 +12,7 @@ import (
 	corecommands "github.com/ipfs/kubo/core/commands"
 	"github.com/ipfs/kubo/core/corehttp"
 
+	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -48,17 +49,17 @@ func commandIn(req *cmds.Request) string { return strings.Join(req.Path, "/") }
 
 // commandAndArgument returns the command, and whether the path has an argument after it.
 func commandAndArgument(r *http.Request) (command string, argument bool) {
-	var names []string
-	at := corecommands.Root
-	for name := range strings.SplitSeq(strings.TrimPrefix(r.URL.Path, corehttp.APIPath+"/"), "/") {
+	path := strings.TrimPrefix(r.URL.Path, corehttp.APIPath+"/")
+	at, end := corecommands.Root, 0 // end is behind the slash after the last name
+	for name := range strings.SplitSeq(path, "/") {
 		at = at.Subcommands[name]
 		if at == nil {
 			argument = true
 			break
 		}
-		names = append(names, name)
+		end += len(name) + 1
 	}
-	return strings.Join(names, "/"), argument
+	return path[:max(0, end-1)], argument
 }
 
 // arguments counts the arguments of a command that takes no files.
@@ -72,11 +73,10 @@ func arguments(r *http.Request) int {
 
 // option reports whether a boolean option is set, by kubo's rules.
 func option(r *http.Request, name string) bool {
-	query := r.URL.Query()
-	if !query.Has(name) {
+	if !proxy.HasParameter(r, name) {
 		return false
 	}
-	value := query.Get(name)
+	value := r.URL.Query().Get(name)
 	set, err := strconv.ParseBool(value)
 	return value == "" || err == nil && set
 }
