@@ -37,7 +37,12 @@ func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error)
 		return nil, err
 	}
 	lists := slices.DeleteFunc(syncs.Parallel(others, func(id peer.ID) *blockList {
-		return b.openList(ctx, id)
+		list, err := openList(ctx, b.peers, id, "/node/api/v0/refs/local?encoding=text")
+		if err != nil {
+			member.ReportMissing(ctx, id)
+			return nil
+		}
+		return &blockList{list, bufio.NewScanner(list)}
 	}), func(l *blockList) bool { return l == nil })
 	out := make(chan cid.Cid)
 	go func() {
@@ -63,8 +68,7 @@ func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error)
 // closes the list.
 func (b *clusterBlocks) sendUnlisted(ctx context.Context, l *blockList, listed []*blockList,
 	out chan<- cid.Cid) error {
-	defer l.cancel()
-	defer l.resp.Body.Close()
+	defer l.close()
 	for {
 		batch, err := l.next()
 		if err != nil {
@@ -91,32 +95,45 @@ func (b *clusterBlocks) sendUnlisted(ctx context.Context, l *blockList, listed [
 	}
 }
 
-// blockList is another peer's list of its blocks.
-type blockList struct {
+// memberList is a member's response with a long list.
+type memberList struct {
 	id     peer.ID
 	resp   *http.Response
-	lines  *bufio.Scanner
 	cancel context.CancelFunc
 }
 
-// openList requests a peer's list of blocks. If that fails, it reports the peer as missing and
-// returns nil.
-func (b *clusterBlocks) openList(ctx context.Context, id peer.ID) *blockList {
+// openList requests a list from a member. The caller must close it.
+func openList(ctx context.Context, peers link.Members, id peer.ID,
+	target string) (*memberList, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer time.AfterFunc(link.CallTimeout, cancel).Stop()
-	resp, err := link.PostStream(ctx, b.peers.Transport(), id,
-		"/node/api/v0/refs/local?encoding=text", nil)
+	resp, err := link.PostStream(ctx, peers.Transport(), id, target, nil)
 	if err != nil {
 		cancel()
-		member.ReportMissing(ctx, id)
-		return nil
+		return nil, err
 	}
-	return &blockList{id, resp, bufio.NewScanner(resp.Body), cancel}
+	return &memberList{id, resp, cancel}, nil
+}
+
+// Read implements io.Reader. It fails if the member pauses for listStallTimeout.
+func (l *memberList) Read(p []byte) (int, error) {
+	defer time.AfterFunc(listStallTimeout, l.cancel).Stop()
+	return l.resp.Body.Read(p)
+}
+
+func (l *memberList) close() {
+	_ = l.resp.Body.Close() // it was only read
+	l.cancel()
+}
+
+// blockList is another peer's list of its blocks.
+type blockList struct {
+	*memberList
+	lines *bufio.Scanner
 }
 
 // next returns the next batch, which is empty after the last.
 func (l *blockList) next() (batch []cid.Cid, err error) {
-	defer time.AfterFunc(listStallTimeout, l.cancel).Stop()
 	for len(batch) < listBatch && l.lines.Scan() {
 		c, err := cid.Decode(l.lines.Text())
 		if err != nil {

@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"hash/maphash"
 	"io"
 	"net/http"
-	"time"
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/go-cid"
@@ -138,30 +136,8 @@ func collectLocal(c Collector, next http.Handler) http.Handler {
 			}
 			return NoteFailure(ctx, err)
 		}
-		out := &batchingWriter{ResponseWriter: w, buffer: bufio.NewWriter(w)}
-		next.ServeHTTP(out, withRun(r, run))
-		_ = out.buffer.Flush() // the client is gone if this fails
+		next.ServeHTTP(w, withRun(r, run))
 	}))
-}
-
-// batchingWriter sends the CIDs of a collection together. Kubo's handler flushes after each, which
-// costs more than the removal of its block. The last few may wait until the collection has ended.
-type batchingWriter struct {
-	http.ResponseWriter
-	buffer *bufio.Writer
-	last   time.Time
-}
-
-// Write implements http.ResponseWriter.
-func (w *batchingWriter) Write(p []byte) (int, error) { return w.buffer.Write(p) }
-
-// Flush implements http.Flusher.
-func (w *batchingWriter) Flush() {
-	if time.Since(w.last) > 100*time.Millisecond {
-		w.last = time.Now()
-		_ = w.buffer.Flush()                                     // the next write fails too
-		_ = http.NewResponseController(w.ResponseWriter).Flush() // the client is gone if this fails
-	}
 }
 
 // removesBlocks reports whether a request is block/rm. Its lookup of a block must not count as a

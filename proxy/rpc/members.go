@@ -29,6 +29,7 @@ const nodePath = "/node"
 // serveMembers serves other members: the requests of their clients, and commands on this peer's
 // own node.
 func serveMembers(o Options, forClients, own http.Handler) {
+	forClients, own = withRelay(forClients), withRelay(own)
 	o.Peers.Handle("/", forClients)
 	o.Peers.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
 	o.Peers.Handle(nodePath+"/", http.StripPrefix(nodePath, own))
@@ -36,6 +37,7 @@ func serveMembers(o Options, forClients, own http.Handler) {
 	o.Peers.Handle(ownFanOutPath+"/", http.StripPrefix(ownFanOutPath, part))
 	o.Peers.Handle(fanOutPath+"/",
 		http.StripPrefix(fanOutPath, checkDials(o.Dials, o.Node.DNSResolver, part)))
+	o.Peers.Handle(hashesPath, serveHashes(o.Node))
 	o.Peers.Handle(filesPath, o.Files)
 	o.Peers.Handle(prefetch.Path, o.Prefetch)
 }

@@ -15,6 +15,32 @@ import (
 	"github.com/underlay/underlay/proxy/upload"
 )
 
+// withRelay sends the response to a command through an upload.Relay. Kubo flushes after each value
+// and every 4 KiB, and a system call costs more than most values.
+func withRelay(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		newRelay := upload.NewBlockingRelay
+		if (r.ContentLength != 0 || traitsOf(commandOf(r)).locks) && upload.CanStream(r) {
+			newRelay = upload.NewRelay
+		}
+		relay := newRelay(w)
+		defer relay.Abort() // after a panic
+		next.ServeHTTP(commandRelay{relay}, r)
+		relay.Close()
+	})
+}
+
+// commandRelay ignores the flush of a single value, which ends its response. The relay's timer
+// would cost half as much as the write that it saves.
+type commandRelay struct{ *upload.Relay }
+
+// Flush implements http.Flusher.
+func (r commandRelay) Flush() {
+	if h := r.Header(); h["X-Chunked-Output"] != nil || h["X-Stream-Output"] != nil {
+		r.Relay.Flush()
+	}
+}
+
 // withAcks delays the end of a response until enough peers hold the pins of the command. See
 // heldResponse for the output that it delays too.
 func withAcks(next http.Handler) http.Handler {
@@ -39,10 +65,6 @@ func withAcks(next http.Handler) http.Handler {
 		a.items = a.proxied && failsAfterItems(r)
 		a.short.holding = a.items
 		defer a.backlog.Close()
-		if (a.upload || traits.locks) && !a.hold {
-			a.relay = upload.NewRelay(w)
-			defer a.relay.Close()
-		}
 		next.ServeHTTP(a, r)
 		var err error
 		if !a.failed() {
@@ -76,7 +98,6 @@ type heldResponse struct {
 	sent    bool // the header is sent
 	short   shortOutput
 	backlog upload.Backlog
-	relay   *upload.Relay // nil if the command may wait for its client to read
 
 	proxied    bool     // the request came through a proxy
 	reads      bool     // the command only reads content
@@ -84,14 +105,6 @@ type heldResponse struct {
 	imports    bool     // the command is dag/import
 	rootErr    error    // the first root that dag/import could not pin
 	connection []string // the original Connection header, which a draining server sets
-}
-
-// Header implements http.ResponseWriter.
-func (r *heldResponse) Header() http.Header {
-	if r.relay != nil {
-		return r.relay.Header()
-	}
-	return r.ResponseWriter.Header()
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -118,9 +131,6 @@ func (r *heldResponse) write(p []byte) (int, error) {
 		return r.backlog.Write(p)
 	}
 	r.sendHeader()
-	if r.relay != nil && (r.upload || r.status == http.StatusOK) { // a refusal keeps its length
-		return r.relay.Write(p)
-	}
 	return r.ResponseWriter.Write(p)
 }
 
@@ -132,10 +142,6 @@ func (r *heldResponse) Flush() {
 	}
 	r.WriteHeader(http.StatusOK)
 	r.sendHeader()
-	if r.relay != nil {
-		r.relay.Flush()
-		return
-	}
 	_ = http.NewResponseController(r.ResponseWriter).Flush() // the client is gone if this fails
 }
 
@@ -169,9 +175,6 @@ func (r *heldResponse) sendHeader() {
 
 // finish sends the delayed output, or an error instead. unacknowledged is the pins' error.
 func (r *heldResponse) finish(body io.Reader, unacknowledged error) {
-	if r.relay != nil {
-		r.relay.Close()
-	}
 	if _, err := r.backlog.Write(r.short.release()); err != nil {
 		unacknowledged = errors.Join(unacknowledged, err)
 	}

@@ -98,7 +98,7 @@ func New(o Options) (*API, error) {
 	}
 	alone := commandMux{
 		"repo/gc":   collectLocal(o.Collect, own),
-		"repo/stat": statLocal(kubo, nodes.own, o.Size),
+		"repo/stat": statLocal(kubo, o, nodes.own),
 		"shutdown":  refuseShutdown(kubo),
 		"log/tail":  withLogs(o.Logs, own),
 		"pin/ls":    pinLister(listing),
@@ -121,7 +121,7 @@ func New(o Options) (*API, error) {
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members),
 		"block/get": blocksForMembers(o, members)})
 	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
-	return &API{Clients: checkInput(o, routed)}, nil
+	return &API{Clients: withRelay(checkInput(o, routed))}, nil
 }
 
 // withColdRules marks the requests that do not fill the cache with cold blocks, or ignore it.

@@ -9,8 +9,12 @@ import (
 	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/go-cid"
+	cmds "github.com/ipfs/go-ipfs-cmds"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/core/commands/cmdenv"
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -49,26 +53,37 @@ func (r statRepo) Config() (*kuboconfig.Config, error) {
 }
 
 // statLocal serves repo/stat for this peer's node.
-func statLocal(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
-	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
-		size, err := measure(r.Context())
+func statLocal(k kubo, o Options, node *core.IpfsNode) http.Handler {
+	alone := func(context.Context, link.Members) ([]peer.ID, error) { return nil, nil }
+	return withCount(o, alone, k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
+		size, err := ownSize(r.Context(), o.Size)
 		if err != nil {
 			return nil, err
 		}
 		measured := ipfs.CopyNode(node)
-		measured.Repo = statRepo{node.Repo, corerepo.SizeStat{RepoSize: size.RepoSize,
-			StorageMax: size.StorageMax}}
+		measured.Repo = statRepo{node.Repo, size}
 		return measured, nil
-	})
+	}))
+}
+
+func ownSize(ctx context.Context, measure Sizer) (corerepo.SizeStat, error) {
+	size, err := measure(ctx)
+	return corerepo.SizeStat{RepoSize: size.RepoSize, StorageMax: size.StorageMax}, err
 }
 
 // statCluster serves repo/stat for the cluster: the sizes and blocks of all peers as those of one
 // node.
 func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
-	size := link.NewMethod[struct{}, corerepo.SizeStat](o.Peers,
+	remote := link.NewMethod[struct{}, corerepo.SizeStat](o.Peers,
 		"/node/api/v0/repo/stat?size-only=true",
 		link.CallTimeout, nil)
-	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
+	sizeOf := func(ctx context.Context, id peer.ID) (corerepo.SizeStat, error) {
+		if id == o.Peers.ID() {
+			return ownSize(ctx, o.Size)
+		}
+		return remote.Call(ctx, id, struct{}{})
+	}
+	return withCount(o, member.Others, k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		copies, err := o.Copies(r.Context())
 		if err != nil {
 			return nil, err
@@ -77,7 +92,7 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 		if err != nil {
 			return nil, err
 		}
-		sizes, err := fetchSizes(r.Context(), size, stores, copies)
+		sizes, err := fetchSizes(r.Context(), sizeOf, stores, copies)
 		if err != nil {
 			return nil, err
 		}
@@ -85,15 +100,76 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 		node.Blockstore = blocks
 		node.Repo = statRepo{o.Node.Repo, sizes}
 		return node, nil
+	}))
+}
+
+// withCount gives repo/stat the number of blocks on this peer and on some others. Kubo's command
+// lists the blocks itself only if countBlocks cannot.
+func withCount(o Options, others func(context.Context, link.Members) ([]peer.ID, error),
+	next http.Handler) http.Handler {
+	wrap := func(run cmds.Function) cmds.Function {
+		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+			node, err := cmdenv.GetNode(env) // a copy for this request
+			if err != nil {
+				return err
+			}
+			if req.Options["size-only"] == true {
+				return run(req, res, env)
+			}
+			ids, err := others(req.Context, o.Peers)
+			if err != nil {
+				return err
+			}
+			count, err := countBlocks(req.Context, o.Node, o.Peers, ids)
+			if errors.Is(err, ipfs.ErrNoIndex) {
+				return run(req, res, env)
+			}
+			if err != nil {
+				return err
+			}
+			node.Blockstore = unlistedBlocks{node.Blockstore}
+			return run(req, countEmitter{res, count}, env)
+		}
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, withWrapper(r, wrap))
 	})
+}
+
+// unlistedBlocks is a blockstore whose list is empty.
+type unlistedBlocks struct{ blockstore.GCBlockstore }
+
+// AllKeysChan implements blockstore.Blockstore.
+func (unlistedBlocks) AllKeysChan(context.Context) (<-chan cid.Cid, error) {
+	none := make(chan cid.Cid)
+	close(none)
+	return none, nil
+}
+
+// countEmitter sets the number of blocks in the output of repo/stat.
+type countEmitter struct {
+	cmds.ResponseEmitter
+	count uint64
+}
+
+// Emit implements cmds.ResponseEmitter.
+func (e countEmitter) Emit(value any) error {
+	single, _ := value.(cmds.Single)
+	stat, ok := single.Value.(*corerepo.Stat)
+	if !ok {
+		return fmt.Errorf("count the blocks: kubo's output is a %T", value)
+	}
+	stat.NumObjects = e.count
+	return e.ResponseEmitter.Emit(value)
 }
 
 // fetchSizes returns the combined size of some peers. It reports those that do not reply as
 // missing.
-func fetchSizes(ctx context.Context, size *link.Method[struct{}, corerepo.SizeStat],
+func fetchSizes(ctx context.Context,
+	sizeOf func(context.Context, peer.ID) (corerepo.SizeStat, error),
 	ids []peer.ID, copies int) (corerepo.SizeStat, error) {
 	replies := syncs.Parallel(ids, func(id peer.ID) link.Reply[corerepo.SizeStat] {
-		value, err := size.Call(ctx, id, struct{}{})
+		value, err := sizeOf(ctx, id)
 		return link.Reply[corerepo.SizeStat]{ID: id, Value: value, Err: err}
 	})
 	err := errors.New("all of them are edges")

@@ -17,8 +17,11 @@ func TestRelayToClientThatReadsLate(t *testing.T) {
 		w.Header().Set("Connection", "close")
 		relay := NewRelay(w)
 		defer relay.Close()
-		if _, err := io.Copy(relay, r.Body); err != nil {
-			t.Error(err)
+		for err := error(nil); err != io.EOF; relay.Flush() {
+			if _, err = io.CopyN(relay, r.Body, 32<<10); err != nil && err != io.EOF {
+				t.Error(err)
+				return
+			}
 		}
 	}))
 	defer s.Close()
