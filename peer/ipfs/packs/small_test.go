@@ -104,7 +104,7 @@ func unread(t testing.TB, s *Store) (numbers []uint32, dir string) {
 func TestStartsAfterCrashesReadLittle(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	for i := range 3 {
-		if err := s.Put(Kept, blocks(t, byte(i), mixed(12)...)...); err != nil {
+		if err := s.Put(Kept, blocks(t, byte(i), mixed(5)...)...); err != nil {
 			t.Fatal(err)
 		}
 		endPack(t, s)

@@ -78,9 +78,11 @@ type Store struct {
 	copies       pageCacheExtents
 	batchHasLoss bool // the current batch marks a stored copy as damaged
 
-	syncMu sync.Mutex // held by the caller that syncs
-	synced uint64     // changes up to this number are on the disk
-	failed atomic.Pointer[error]
+	syncMu     sync.Mutex  // held by the caller that syncs
+	synced     uint64      // changes up to this number are on the disk
+	unreported error       // a sync in the background has found blocks lost; syncMu guards it
+	syncing    atomic.Bool // syncEarly's goroutine runs
+	failed     atomic.Pointer[error]
 
 	generation atomic.Uint32
 	verified   atomic.Int64 // see keyVerified

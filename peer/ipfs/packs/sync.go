@@ -14,12 +14,19 @@ import (
 
 // Sync returns when every block that was put before is on the disk. Concurrent callers share one
 // sync. The index is not synced, because Open recovers missing entries from the packs.
-func (s *Store) Sync() error {
+func (s *Store) Sync() error { return s.sync(false) }
+
+// sync implements Sync. In the background it leaves the error of a lost pack to the next Sync.
+func (s *Store) sync(inBackground bool) error {
 	s.mu.Lock()
 	goal := s.written
 	s.mu.Unlock()
 	s.syncMu.Lock()
 	defer s.syncMu.Unlock()
+	if lost := s.unreported; lost != nil && !inBackground {
+		s.unreported = nil
+		return errors.Join(s.failure(), lost)
+	}
 	if err := s.failure(); err != nil || s.synced >= goal {
 		return err
 	}
@@ -54,6 +61,9 @@ func (s *Store) Sync() error {
 		p.synced = max(p.synced, end)
 	}
 	if lost != nil {
+		if inBackground {
+			s.unreported = lost
+		}
 		return lost
 	}
 	s.synced = upTo
@@ -104,20 +114,6 @@ func (s *Store) fail(err error) error {
 	err = fmt.Errorf("%w: %w", ErrFailed, err)
 	s.failed.CompareAndSwap(nil, &err)
 	return s.failure()
-}
-
-// syncEarly syncs once unsyncedBytes are pending, so that a later Sync is short.
-func (s *Store) syncEarly() error {
-	s.mu.Lock()
-	unsynced := int64(0)
-	for p := range s.dirty {
-		unsynced += p.end - p.synced
-	}
-	s.mu.Unlock()
-	if unsynced < unsyncedBytes {
-		return nil
-	}
-	return s.Sync()
 }
 
 // syncFile syncs a file or directory.

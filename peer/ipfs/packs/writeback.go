@@ -67,3 +67,34 @@ func (s *Store) advise() {
 		dropPages(s.path(e.pack, Kept), e.from, e.to-e.from)
 	}
 }
+
+// syncEarly keeps a later Sync short. A disk has a cache of its own, which only a sync empties, so
+// kept blocks are synced in the background, one sync at a time. The caller itself syncs once
+// unsyncedBytes are pending.
+func (s *Store) syncEarly() error {
+	var unsynced [Cached + 1]int64
+	s.mu.Lock()
+	for p := range s.dirty {
+		unsynced[p.class] += p.end - p.synced
+	}
+	s.mu.Unlock()
+	if unsynced[Kept]+unsynced[Cached] >= unsyncedBytes {
+		return s.Sync()
+	}
+	if unsynced[Kept] < writebackBytes || s.syncing.Swap(true) {
+		return nil
+	}
+	_, release, err := s.acquire() // Close waits for it
+	if err != nil {
+		s.syncing.Store(false)
+		return nil // Close syncs the blocks
+	}
+	go func() {
+		defer release()
+		defer s.syncing.Store(false)
+		if err := s.sync(true); err != nil {
+			s.opts.Logger.Warn("could not sync blocks in the background", "error", err)
+		}
+	}()
+	return nil
+}

@@ -10,6 +10,7 @@ import (
 func TestCopiesLeaveThePageCache(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir)
+	s.syncing.Store(true) // so that no sync starts in the background
 	all := blocks(t, 1, minCopyBytes, writebackBytes, minCopyBytes-1, minCopyBytes, writeBuffer+1,
 		minCopyBytes)
 	for i, b := range all {
