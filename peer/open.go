@@ -325,7 +325,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
 		Alive: p.members.Contacts.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
 		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree, Doubt: p.localPins.Doubt,
-		Logger: p.logger, OnStep: p.opts.OnFilesStep,
+		IsStoredLeaf: p.localPins.IsStoredLeaf, Logger: p.logger, OnStep: p.opts.OnFilesStep,
 	})
 	if err != nil {
 		return err

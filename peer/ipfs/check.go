@@ -139,6 +139,16 @@ func failsAllLookups(err error) bool {
 		errors.Is(err, syscall.ENFILE)
 }
 
+// IsStoredLeaf reports whether a block of dag-pb has no links, and needs no check because this
+// process has stored it. The fetch of a pin follows the same rule; see packs.Store.Stored.
+func (p *LocalPins) IsStoredLeaf(c cid.Cid) bool {
+	if !p.store.IsLeaf(c) {
+		return false
+	}
+	_, err := p.store.Stored(c.Hash())
+	return err == nil
+}
+
 // HasTree reports whether all blocks at and below a root are stored, be it in a place that is in
 // Doubt. It is for content without a local pin, and remembers nothing. An error says nothing about
 // the blocks.

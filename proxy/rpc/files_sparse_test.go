@@ -33,8 +33,9 @@ func (r *rpcRig) useRealFiles(t *testing.T) {
 	<-state.Ready(t.Context())
 	tree, err := files.Open(files.Options{ID: host.ID(), Node: r.node, Consensus: state,
 		Stores: state.RaftConfig.Peers, Alive: func(peer.ID) bool { return true },
-		Hold: func(context.Context, cid.Cid) func() { return func() {} },
-		Sync: func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
+		Hold:         func(context.Context, cid.Cid) func() { return func() {} },
+		IsStoredLeaf: func(cid.Cid) bool { return false },
+		Sync:         func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, tree.Close()) })
 	kubo, err := newKubo(r.options)

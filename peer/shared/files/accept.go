@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // maxListBytes bounds one list of blocks. A larger change sends several.
@@ -102,6 +103,8 @@ func (s *fileSystem) fetch(ctx context.Context, cids []cid.Cid) error {
 			if has, err := s.blocks.Has(ctx, c); has || err != nil {
 				return err
 			}
+			ctx, release := exchange.WithPooledBuffer(ctx)
+			defer release()
 			block, _, err := source.Get(ctx, c)
 			if err == nil && block == nil {
 				err = errors.New("no member sends it")

@@ -33,10 +33,11 @@ type Options struct {
 	Consensus *consensus.Consensus
 	Hold      func(context.Context, cid.Cid) (release func()) // see ipfs.LocalPins.HoldAll
 	Sync      func(context.Context) error                     // syncs all stored blocks to the disk
-	// Losses, HasTree and Doubt are the methods of ipfs.LocalPins.
-	Losses  func() packs.Losses
-	HasTree func(context.Context, cid.Cid) (bool, error)
-	Doubt   func() error
+	// Losses, HasTree, Doubt and IsStoredLeaf are the methods of ipfs.LocalPins.
+	Losses       func() packs.Losses
+	HasTree      func(context.Context, cid.Cid) (bool, error)
+	Doubt        func() error
+	IsStoredLeaf func(cid.Cid) bool
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper
@@ -112,7 +113,7 @@ func Open(o Options) (*Files, error) {
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
 		wake:   make(chan struct{}, 1),
-		blocks: &store{o.Node.Blockstore, members, ipfs.ColdReads(o.Node)}}
+		blocks: &store{o.Node.Blockstore, members, ipfs.ColdReads(o.Node), o.IsStoredLeaf}}
 	f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore())
 	if err != nil {
 		return nil, fmt.Errorf("read the root of the node's own files: %w", err)

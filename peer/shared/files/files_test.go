@@ -58,6 +58,7 @@ func open(t *testing.T, o Options) rig {
 	pins, err := ipfs.NewLocalPins(o.Node, reach.Networks(nil))
 	testkit.Must(t, err)
 	o.Losses, o.HasTree, o.Doubt = pins.Losses, pins.HasTree, pins.Doubt
+	o.IsStoredLeaf = pins.IsStoredLeaf
 	f, err := Open(o)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, f.Close()) })

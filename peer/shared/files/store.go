@@ -27,11 +27,13 @@ type store struct {
 	blockstore.GCBlockstore
 	members *exchange.Exchange
 	cold    *coldread.Reads
+	// isStoredLeaf is ipfs.LocalPins.IsStoredLeaf.
+	isStoredLeaf func(cid.Cid) bool
 }
 
 // links returns the links of a local block.
 func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	if c.Type() == cid.Raw || s.cold.IsColdLeaf(c) {
+	if c.Type() == cid.Raw || s.cold.IsColdLeaf(c) || s.isStoredLeaf(c) {
 		has, err := s.Has(ctx, c)
 		if err == nil && !has {
 			err = ipld.ErrNotFound{Cid: c}
