@@ -25,6 +25,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/cidprofile"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/upload/prehash"
 )
 
 var errNoFile = badRequest("the upload has no file")
@@ -144,14 +145,15 @@ func (u *uploadSession) addEntries(ctx context.Context, dir files.Directory,
 	if err != nil {
 		return last, err
 	}
-	ahead := newPrehasher(u.params, prefix)
+	ahead := prehash.New(ctx, prehash.Options{Prefix: prefix, Chunker: u.params.Chunker,
+		RawLeaves: u.params.RawLeaves, Trickle: u.params.Layout == "trickle"})
+	defer ahead.Close()
 	if u.params.Wrap {
 		dir = files.NewMapDirectory(map[string]files.Node{"": dir})
 	}
 	entries := dir.Entries()
 	for ctx.Err() == nil && entries.Next() {
-		root, err := u.addEntry(ctx, entries.Name(), ahead.wrap(entries.Node()),
-			prehashedBuilder{prefix, ahead}, made)
+		root, err := u.addEntry(ctx, entries.Name(), ahead.Wrap(entries.Node()), ahead.Builder(), made)
 		if err != nil {
 			return last, err
 		}

@@ -24,7 +24,7 @@ type acks struct {
 	adds          bool     // the command is an add, which stores whole DAGs
 	files         bool     // the command uses the files
 
-	storing  sync.RWMutex        // read-locked while an add stores a batch; see pacedBody
+	storing  sync.RWMutex        // read-locked while an add stores a batch; see paceAdd
 	response http.ResponseWriter // see interruptBody
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag/dagutils"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/boxo/path"
-	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-cidutil"
 	"github.com/ipfs/go-datastore"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -20,6 +19,8 @@ import (
 	coreiface "github.com/ipfs/kubo/core/coreiface"
 	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/ipfs/kubo/core/coreunix"
+
+	"github.com/underlay/underlay/proxy/upload/prehash"
 )
 
 // importingUnixfs runs kubo's adder with an addDAG, and with a root and a builder that follow the
@@ -48,9 +49,13 @@ func (u importingUnixfs) Add(ctx context.Context, content files.Node,
 		return none, err
 	}
 	configure(adder, o)
-	var builder cid.Builder = prefix
+	ahead := prehash.New(ctx, prehash.Options{Prefix: prefix, Chunker: o.Chunker,
+		RawLeaves: o.RawLeaves, Trickle: adder.Trickle, AfterRead: paceAdd(ctx)})
+	defer ahead.Close()
+	content = ahead.Wrap(content)
+	builder := ahead.Builder()
 	if o.Inline {
-		builder = cidutil.InlineBuilder{Builder: prefix, Limit: o.InlineLimit}
+		builder = cidutil.InlineBuilder{Builder: builder, Limit: o.InlineLimit}
 	}
 	adder.CidBuilder = u.settings.Builder(builder)
 	if o.OnlyHash { // the adder reads its folders back

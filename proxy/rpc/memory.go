@@ -1,10 +1,9 @@
 package rpc
 
 import (
+	"context"
 	"fmt"
-	"io"
 	"net/http"
-	"sync"
 
 	"github.com/ipfs/boxo/files"
 	cmds "github.com/ipfs/go-ipfs-cmds"
@@ -38,28 +37,26 @@ func UploadCost(r *http.Request) int64 {
 	return upload.UsualCost
 }
 
-// pacedBody is the body of an add, which stays at most maxReadAhead ahead of the store. While the
-// store is busy, kubo's adder would queue up to 16 MiB of leaves, each of them twice.
-type pacedBody struct {
-	io.ReadCloser
-	storing *sync.RWMutex
-	ahead   int // bytes read since the store was last idle
-}
-
-// Read implements io.Reader.
-func (b *pacedBody) Read(p []byte) (int, error) {
-	idle := b.storing.TryLock()
-	if !idle && b.ahead >= maxReadAhead {
-		b.storing.Lock()
-		idle = true
+// paceAdd returns the function that an add calls after it has read n bytes. It keeps the add at
+// most maxReadAhead ahead of the store. Kubo's adder would queue 16 MiB of leaves, each twice.
+func paceAdd(ctx context.Context) func(n int) {
+	request, ok := acksOf(ctx)
+	if !ok {
+		return nil
 	}
-	if idle {
-		b.ahead = 0
-		b.storing.Unlock()
+	ahead := 0 // bytes read since the store was last idle
+	return func(n int) {
+		idle := request.storing.TryLock()
+		if !idle && ahead >= maxReadAhead {
+			request.storing.Lock()
+			idle = true
+		}
+		if idle {
+			ahead = 0
+			request.storing.Unlock()
+		}
+		ahead += n
 	}
-	n, err := b.ReadCloser.Read(p)
-	b.ahead += n
-	return n, err
 }
 
 // onNodeCopy returns an environment with a copy of env's node, which change adapts.
@@ -105,34 +102,12 @@ func withBoundedInputs(run cmds.Function) cmds.Function {
 			limit = maxBigInput
 		}
 		if req.Files != nil {
-			req.Files = boundedDirectory{req.Files, limit}
+			req.Files = upload.MapFiles(req.Files, func(f files.File) files.File {
+				return &boundedFile{File: f, limit: limit}
+			}).(files.Directory)
 		}
 		return run(req, res, env)
 	}
-}
-
-type boundedDirectory struct {
-	files.Directory
-	limit int
-}
-
-// Entries implements files.Directory.
-func (d boundedDirectory) Entries() files.DirIterator {
-	return boundedEntries{d.Directory.Entries(), d.limit}
-}
-
-type boundedEntries struct {
-	files.DirIterator
-	limit int
-}
-
-// Node implements files.DirIterator.
-func (e boundedEntries) Node() files.Node {
-	node := e.DirIterator.Node()
-	if file, ok := node.(files.File); ok {
-		return &boundedFile{File: file, limit: e.limit}
-	}
-	return node
 }
 
 type boundedFile struct {

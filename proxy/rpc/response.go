@@ -50,9 +50,6 @@ func withAcks(next http.Handler) http.Handler {
 		pending.response = w
 		r = withOptions(r, func(o *callOptions) { o.acks = pending })
 		body := r.Body
-		if pending.adds && body != http.NoBody {
-			r.Body = &pacedBody{ReadCloser: body, storing: &pending.storing}
-		}
 		traits := traitsOf(commandOf(r))
 		if traits.reads {
 			httpserver.AllowPauses(r.Context(), httpserver.Pauses{Reading: httpserver.Forever})

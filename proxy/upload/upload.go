@@ -24,6 +24,17 @@ func Drain(body io.Reader) bool {
 	return n < drainLimit && errors.Is(err, io.EOF)
 }
 
+// Fill reads until p is full or r fails. Unlike io.ReadFull it returns the error unchanged, so the
+// end of a file differs from a body that ends too early.
+func Fill(r io.Reader, p []byte) (n int, err error) {
+	for n < len(p) && err == nil {
+		var more int
+		more, err = r.Read(p[n:])
+		n += more
+	}
+	return n, err
+}
+
 // CanStream reports whether the response may start during the upload. Some proxies, such as nginx,
 // stop forwarding a request when its response starts. The upload would then stall, and hold the pin
 // lock of the node. An early response therefore goes only to direct clients with a body of unknown
