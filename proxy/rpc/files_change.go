@@ -10,6 +10,7 @@ import (
 
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
+	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/upload"
@@ -92,6 +93,9 @@ func withParsed(r *http.Request, parsed **cmds.Request) *http.Request {
 	})
 }
 
+// copyPiece is the size of the writes that keep a large body in a temporary file.
+const copyPiece = 256 << 10
+
 // replayBody is a request body that can be read again.
 type replayBody struct {
 	io.Reader
@@ -104,7 +108,9 @@ type replayBody struct {
 func (b *replayBody) rewind() error {
 	if !b.copied {
 		b.copied = true
-		_, b.err = io.Copy(&b.copy, b.Reader)
+		piece := pool.Get(copyPiece)
+		defer pool.Put(piece)
+		_, b.err = io.CopyBuffer(&b.copy, b.Reader, piece)
 	}
 	b.Reader = b.copy.Reader()
 	return b.err

@@ -13,8 +13,10 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/commands/cmdenv"
+	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/underlay/underlay/peer/shared/files/safewrite"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // withSafeWrite keeps the command files/write from damaging its file; see package safewrite.
@@ -48,6 +50,10 @@ func (a *filesAPI) withSafeWrite(r *http.Request, body *replayBody) *http.Reques
 				}
 				return firstFileLength(r.Header, body.copy.Reader(), limit)
 			}
+			if body.copy.Size() > writePiece/2 && req.Files != nil {
+				req.Files = upload.MapFiles(req.Files,
+					func(f files.File) files.File { return pieceFile{f} }).(files.Directory)
+			}
 			var failure error // of kubo's command, whose status is set already
 			err = safewrite.Run(req.Context, a.files.DAG(), node.FilesRoot, w, func() error {
 				failure = run(req, res, env)
@@ -59,6 +65,34 @@ func (a *filesAPI) withSafeWrite(r *http.Request, body *replayBody) *http.Reques
 			return NoteFailure(req.Context, err)
 		}
 	})
+}
+
+// writePiece is how much of a large file boxo's modifier gets at a time, so that its buffer need
+// not grow. The modifier ends a leaf whenever it has more than 2 MiB, so this size decides the CID.
+// It is what kubo collects if each read of the form returns the full 4 KiB.
+const writePiece = 2<<20 + 4<<10
+
+// pieceFile is a file that io.Copy writes in pieces of writePiece.
+type pieceFile struct{ files.File }
+
+// WriteTo implements io.WriterTo. Like io.Copy, it also writes the bytes before an error.
+func (f pieceFile) WriteTo(w io.Writer) (written int64, err error) {
+	piece := pool.Get(writePiece)
+	defer pool.Put(piece)
+	for err == nil {
+		var n int
+		if n, err = upload.Fill(f.File, piece); n == 0 {
+			break
+		}
+		n, writeErr := w.Write(piece[:n])
+		if written += int64(n); writeErr != nil {
+			return written, writeErr
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return written, err
 }
 
 // createsInline reports whether a write may create a file with an inline CID. Such a file is first

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
@@ -15,6 +16,8 @@ const (
 	// maxOverflow is how much more is kept in memory if the file fails. Requests that free space, such
 	// as a long list of unpins, thus work on a full disk.
 	maxOverflow = 32 << 20
+	// fileRead is the size of reads from the file. A form parser would read 4 KiB at a time.
+	fileRead = 64 << 10
 )
 
 // Backlog is a buffer for bodies of any length. It uses memory first, and then an unnamed
@@ -71,8 +74,8 @@ func (b *Backlog) Reader() io.Reader {
 		return memory
 	}
 	// An empty section never reads its file, which may be nil.
-	return io.MultiReader(memory, io.NewSectionReader(b.file, 0, b.fileSize),
-		bytes.NewReader(b.overflow.Bytes()))
+	file := bufio.NewReaderSize(io.NewSectionReader(b.file, 0, b.fileSize), fileRead)
+	return io.MultiReader(memory, file, bytes.NewReader(b.overflow.Bytes()))
 }
 
 // WriteTo implements io.WriterTo.
