@@ -69,6 +69,11 @@ func open(t *testing.T, o Options) rig {
 func (r rig) another() rig {
 	o := r.opts
 	o.Node = ipfstest.New(r.t)
+	return r.anotherWith(o)
+}
+
+// anotherWith is another with the given node and options.
+func (r rig) anotherWith(o Options) rig {
 	other := open(r.t, o)
 	r.blocks.members.Admit(o.Node.Identity, "")
 	other.blocks.members.Admit(r.opts.Node.Identity, "")

@@ -82,7 +82,7 @@ func (s *fileSystem) follow(ctx context.Context, now tree) error {
 	}
 	// A collection waits for this call, so the call must not wait for a collection.
 	ctx = blocks.WithoutWaiting(exchange.Bulk(ctx))
-	d := s.fetchingDiff(ctx)
+	d := s.fetchingDiff(ctx, true)
 	added, err := d.find(ctx, before.Root, now.Root)
 	if errors.Is(err, syscall.ENOSPC) && s.gcWaiting.Load() {
 		return cmp.Or(s.findPartial(ctx, before, now), err)

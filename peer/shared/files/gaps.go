@@ -145,7 +145,7 @@ func (s *fileSystem) noMemberHasGaps(ctx context.Context) bool {
 // fillGaps walks the whole held tree, and fetches every block that a member has.
 func (s *fileSystem) fillGaps(ctx context.Context) error {
 	now, _, version := s.held.withGaps()
-	d := s.fetchingDiff(ctx)
+	d := s.fetchingDiff(ctx, false)
 	found, err := d.find(ctx, emptyTree().Root, now.Root)
 	if err != nil && !errors.Is(err, errInconclusive) { // those blocks remain gaps
 		return err

@@ -40,12 +40,13 @@ type viewKey struct {
 
 // Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 func (f *Files) Sync(ctx context.Context) error {
-	s, err := f.systemOf(ctx)
-	if err != nil {
+	if _, err := f.systemOf(ctx); err != nil {
 		return err
 	}
-	_, err = s.tree(ctx)
-	return err
+	if err := f.trees.State.Barrier(ctx); err != nil {
+		return fmt.Errorf("read the root of the files: %w", err)
+	}
+	return nil
 }
 
 // Read returns the tree that this peer has applied. The caller must not change it, and calls
@@ -59,7 +60,7 @@ func (f *Files) Read(ctx context.Context, whole bool,
 	if err != nil {
 		return nil, nil, err
 	}
-	now, err := s.appliedTree()
+	now, err := s.treeForReaders()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/ipfs/boxo/mfs"
 
 	"github.com/underlay/underlay/consensus/authz"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -45,6 +47,41 @@ func TestViewHasOneReaderAtATime(t *testing.T) {
 		t.Errorf("the idle view of the earlier tree was closed %d times, want once", closed)
 	}
 	releaseSecond()
+}
+
+// countingState counts the barriers and the reads of single values.
+type countingState struct {
+	records.State
+	barriers, values int
+}
+
+func (s *countingState) Barrier(ctx context.Context) error {
+	s.barriers++
+	return s.State.Barrier(ctx)
+}
+
+func (s *countingState) Value(ctx context.Context, key string) (pinset.Value, error) {
+	s.values++
+	return s.State.Value(ctx, key)
+}
+
+func TestCostOfRepeatedReads(t *testing.T) {
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
+	// The reader has no loops, which would read the state too.
+	state := &countingState{State: r.trees.State}
+	reader := rig{&Files{opts: r.opts, ctx: r.ctx, trees: r.trees,
+		systems: make(map[string]*fileSystem)}, t}
+	reader.trees.State = state
+	for _, row := range []struct{ added, want string }{{"a", "a"}, {"b", "a b"}} {
+		testkit.Must(t, r.put(ctx, row.added, "content"))
+		state.barriers, state.values = 0, 0
+		for range 5 {
+			reader.expect(ctx, row.want)
+		}
+		if state.barriers != 5 || state.values != 1 {
+			t.Errorf("5 reads took %d barriers and %d values, want 5 and 1", state.barriers, state.values)
+		}
+	}
 }
 
 func TestIdleViewsAreBounded(t *testing.T) {

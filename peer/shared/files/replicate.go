@@ -82,7 +82,7 @@ func (s *fileSystem) syncBlocks(ctx context.Context) error {
 // newBlocks lists the blocks of one DAG that are not in another one, and fetches them from other
 // members. An unresponsive member may have more.
 func (s *fileSystem) newBlocks(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
-	d := s.fetchingDiff(ctx)
+	d := s.fetchingDiff(ctx, false)
 	if change := s.latest.Load(); change != nil && change.From == base && change.To == next {
 		d.old, d.new = s.onlyNamed(change, d.old), s.onlyNamed(change, d.new)
 	}
@@ -107,12 +107,17 @@ func (s *fileSystem) onlyNamed(change *sparse.Change, all linksOf) linksOf {
 }
 
 // fetchingDiff returns a difference that fetches the blocks of the new DAG from other members.
-func (s *fileSystem) fetchingDiff(ctx context.Context) *dagDiff {
+// checkLeaves is for a change that another member may have made, without comparing our copies.
+func (s *fileSystem) fetchingDiff(ctx context.Context, checkLeaves bool) *dagDiff {
 	source := s.blocks.members.NewSource()
 	quorum := s.absenceQuorum(ctx)
+	into := s.blocks
+	if checkLeaves && quorum > 1 { // there are other members
+		into = into.checkingLeaves()
+	}
 	return &dagDiff{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-			return s.blocks.linksAnywhere(ctx, source, quorum, c)
+			return into.linksAnywhere(ctx, source, quorum, c)
 		}}
 }
 

@@ -31,6 +31,13 @@ type store struct {
 	isStoredLeaf func(cid.Cid) bool
 }
 
+// checkingLeaves returns a store whose links reads the leaves of dag-pb too, and so finds damage.
+func (s *store) checkingLeaves() *store {
+	checking := *s
+	checking.isStoredLeaf = func(cid.Cid) bool { return false }
+	return &checking
+}
+
 // links returns the links of a local block.
 func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if c.Type() == cid.Raw || s.cold.IsColdLeaf(c) || s.isStoredLeaf(c) {

@@ -1,19 +1,25 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 
 	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/boxo/mfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/authz"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // readCounter counts the bytes of the blocks that are read.
@@ -55,5 +61,39 @@ func TestCostOfALargeFile(t *testing.T) {
 	}
 	if found != 6 || read.Load() > 1<<10 {
 		t.Errorf("found %d blocks by reading %d bytes, want 6 with 1 KiB at most", found, read.Load())
+	}
+}
+
+func TestFollowerRepairsALeafThatIsWrittenAgain(t *testing.T) {
+	r, ctx := newRig(t), authz.AsOperator(t.Context())
+	o, dir := r.opts, filepath.Join(t.TempDir(), "ipfs")
+	o.Node = ipfstest.Open(t, dir)
+	o.Stores = func(context.Context) ([]peer.ID, error) {
+		return []peer.ID{r.opts.ID, o.Node.Identity}, nil
+	}
+	follower := r.anotherWith(o)
+	content := testkit.Noise(1, 100_000)
+	file := merkledag.NodeWithData(unixfs.FilePBData(content, uint64(len(content))))
+	testkit.Must(t, follower.blocks.Put(ctx, file))
+	packs, _ := filepath.Glob(filepath.Join(dir, "packs", "*.car"))
+	damaged := false
+	for _, name := range packs {
+		pack := testkit.ReadFile(t, name)
+		if at := bytes.Index(pack, content); at >= 0 {
+			pack[at]++
+			testkit.Must(t, os.WriteFile(name, pack, 0o600))
+			damaged = true
+		}
+	}
+	if !damaged {
+		t.Fatalf("the leaf is in none of %q", packs)
+	}
+
+	root, end, err := r.Begin(ctx)
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(mfs.PutNode(root, "/again", file), end()(ctx)))
+	testkit.Must(t, follower.fetchAll(ctx))
+	if _, err := follower.blocks.Get(ctx, file.Cid()); err != nil {
+		t.Errorf("the follower's copy is still damaged: %v", err)
 	}
 }

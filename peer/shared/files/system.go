@@ -30,6 +30,8 @@ type fileSystem struct {
 
 	latest atomic.Pointer[sparse.Change] // of the latest operation; see newBlocks
 
+	lastRead atomic.Pointer[treeAt] // see treeForReaders
+
 	viewMu    sync.Mutex
 	idleViews map[bool][]*view // for partial and for full reads
 	readRoot  cid.Cid          // the tree of the latest read of paths

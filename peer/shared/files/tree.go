@@ -54,6 +54,29 @@ func (s *fileSystem) appliedTree() (tree, error) {
 	return s.tree(consensus.WithStale(s.ctx))
 }
 
+// treeAt is a tree that was read after the log entry at index had changed the files.
+type treeAt struct {
+	tree
+	index uint64
+}
+
+// treeForReaders is appliedTree, but reads the state only once after each change of the files. A
+// change is noted before it counts as applied, so a barrier makes the result current.
+func (s *fileSystem) treeForReaders() (tree, error) {
+	index, err := records.LastChange(s.trees.State, space.Files, 0)
+	if err != nil {
+		return tree{}, fmt.Errorf("read the root of the files: %w", err)
+	}
+	if last := s.lastRead.Load(); last != nil && last.index == index {
+		return last.tree, nil
+	}
+	now, err := s.appliedTree()
+	if err == nil {
+		s.lastRead.Store(&treeAt{now, index})
+	}
+	return now, err
+}
+
 // EachTree calls visit with the root of each tree that is not empty, including all acknowledged
 // changes. The account of the shared tree is "". If a record is unreadable, EachTree fails after it
 // has visited the others.
