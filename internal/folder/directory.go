@@ -198,10 +198,11 @@ func (w diskFullWriter) Write(p []byte) (int, error) {
 
 // makeDir creates a directory and its parents durably.
 func (d directory) makeDir(dir string) error {
+	mustExist := d.mustExist.Load() // first, because another write may be creating the directory
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if dir == d.path && d.mustExist.Load() {
+	if dir == d.path && mustExist {
 		return MissingDirectory(dir)
 	}
 	parent := filepath.Dir(dir)
