@@ -23,7 +23,9 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/ipfs/cidprofile"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/upload/prehash"
 )
 
 var errNoFile = badRequest("the upload has no file")
@@ -42,6 +44,7 @@ type uploadSession struct {
 	inherits  bool // see pins.Write.Inherits
 
 	blocks *ipld.Batch
+	recent dags.RecentCIDs // the adder stores each file twice
 	write  pins.Write
 	roots  []clusterapi.Cid
 	names  map[clusterapi.Cid]string // of the roots
@@ -142,14 +145,15 @@ func (u *uploadSession) addEntries(ctx context.Context, dir files.Directory,
 	if err != nil {
 		return last, err
 	}
-	ahead := newPrehasher(u.params, prefix)
+	ahead := prehash.New(ctx, prehash.Options{Prefix: prefix, Chunker: u.params.Chunker,
+		RawLeaves: u.params.RawLeaves, Trickle: u.params.Layout == "trickle"})
+	defer ahead.Close()
 	if u.params.Wrap {
 		dir = files.NewMapDirectory(map[string]files.Node{"": dir})
 	}
 	entries := dir.Entries()
 	for ctx.Err() == nil && entries.Next() {
-		root, err := u.addEntry(ctx, entries.Name(), ahead.wrap(entries.Node()),
-			prehashedBuilder{prefix, ahead}, made)
+		root, err := u.addEntry(ctx, entries.Name(), ahead.Wrap(entries.Node()), ahead.Builder(), made)
 		if err != nil {
 			return last, err
 		}
@@ -215,7 +219,9 @@ func (u *uploadSession) Add(ctx context.Context, node ipld.Node) error {
 	if err != nil {
 		return err
 	}
-	return u.blocks.Add(ctx, &merkledag.RawNode{Block: block})
+	return u.recent.Once(block.Cid(), func() error {
+		return u.blocks.Add(ctx, &merkledag.RawNode{Block: block})
+	})
 }
 
 // AddMany implements ipld.DAGService.

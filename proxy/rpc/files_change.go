@@ -8,7 +8,9 @@ import (
 	"net/http"
 	"strconv"
 
+	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
+	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/upload"
@@ -42,7 +44,9 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	var end func() func(context.Context) error
 	var refused error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
-	replay := a.withFetchedSource(a.withSafeWrite(withFlush(r), body))
+	// Files/cp changes its arguments before the operation begins, so they are read only then.
+	var parsed *cmds.Request
+	replay := withParsed(a.withFetchedSource(a.withSafeWrite(withFlush(r), body)), &parsed)
 	if r.Body != http.NoBody { // kubo treats that value as no input
 		replay.Body = io.NopCloser(body)
 	}
@@ -50,7 +54,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		if err := body.rewind(); err != nil {
 			return nil, fmt.Errorf("read the request: %w", err)
 		}
-		root, finish, err := a.files.Begin(r.Context())
+		root, finish, err := a.files.Begin(r.Context(), pathsOf(parsed)...)
 		refused = err
 		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
@@ -75,6 +79,23 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	return response, commit(r.Context())
 }
 
+// withParsed stores kubo's form of a request in parsed, before the command and its wrapper run.
+func withParsed(r *http.Request, parsed **cmds.Request) *http.Request {
+	wrap := optionsOf(r.Context()).wrap
+	return withWrapper(r, func(run cmds.Function) cmds.Function {
+		if wrap != nil {
+			run = wrap(run)
+		}
+		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+			*parsed = req
+			return run(req, res, env)
+		}
+	})
+}
+
+// copyPiece is the size of the writes that keep a large body in a temporary file.
+const copyPiece = 256 << 10
+
 // replayBody is a request body that can be read again.
 type replayBody struct {
 	io.Reader
@@ -87,7 +108,9 @@ type replayBody struct {
 func (b *replayBody) rewind() error {
 	if !b.copied {
 		b.copied = true
-		_, b.err = io.Copy(&b.copy, b.Reader)
+		piece := pool.Get(copyPiece)
+		defer pool.Put(piece)
+		_, b.err = io.CopyBuffer(&b.copy, b.Reader, piece)
 	}
 	b.Reader = b.copy.Reader()
 	return b.err

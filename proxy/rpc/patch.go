@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/go-cid"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	corecommands "github.com/ipfs/kubo/core/commands"
@@ -23,7 +24,7 @@ var patchCommands = sync.OnceFunc(func() {
 		changed.Run = run
 		parent.Subcommands[name] = &changed
 	}
-	patch(corecommands.Root, "add", withAddStore(withImportSettings(corecommands.AddCmd.Run)))
+	patch(corecommands.Root, "add", withDraining(withImportSettings(corecommands.AddCmd.Run)))
 	object := corecommands.Root.Subcommands["object"].Subcommands["patch"]
 	patch(object, "add-link", withImportSettings(object.Subcommands["add-link"].Run))
 	patch(object, "rm-link", withImportSettings(object.Subcommands["rm-link"].Run))
@@ -31,11 +32,13 @@ var patchCommands = sync.OnceFunc(func() {
 	patch(block, "put", withBoundedInputs(block.Subcommands["put"].Run))
 	patch(dag, "put", withBoundedInputs(dag.Subcommands["put"].Run))
 	patch(dag, "import", withSmallBatches(dag.Subcommands["import"].Run))
-	patch(corecommands.Root, "cat", failIfDamaged(corecommands.CatCmd.Run))
-	patch(corecommands.Root, "get", failIfDamaged(corecommands.GetCmd.Run))
+	patch(corecommands.Root, "cat", failIfDamaged(withFileStreams(corecommands.CatCmd.Run)))
+	patch(corecommands.Root, "get", failIfDamaged(withFileStreams(corecommands.GetCmd.Run)))
+	patch(dag, "export", withPlainWalk(dag.Subcommands["export"].Run))
 	files := corecommands.FilesCmd
 	patch(files, "read", readFile(files.Subcommands["read"].Run))
 	patch(files, "flush", flushWithDamage(files.Subcommands["flush"].Run))
+	acceptEncodedJSON(files.Subcommands["ls"])
 	patch(corecommands.KeyCmd, "import", importKey)
 	swarm, p2p := corecommands.SwarmCmd, corecommands.P2PCmd
 	peering := swarm.Subcommands["peering"]
@@ -85,9 +88,11 @@ type callOptions struct {
 	acks  *acks
 	links *sync.Map // see withLinkCache
 
-	denylists  *ipfs.Denylists     // see denyOffline
-	onResolved func(cid.Cid)       // see reportingResolver
-	forPaths   exchange.Downloader // replaces the network while paths are resolved; see withoutSearch
+	denylists  *ipfs.Denylists       // see denyOffline
+	output     http.ResponseWriter   // see sendDirectly
+	observed   blockstore.Blockstore // reports its reads to package readahead
+	onResolved func(cid.Cid)         // see reportingResolver
+	forPaths   exchange.Downloader   // replaces the network for paths; see withoutSearch
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }

@@ -91,13 +91,14 @@ func New(o Options) (*API, error) {
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
-		next = withContextIf(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.intercept(next)))
+		next = withContextIf(o.Unpinned, storesUnpinned,
+			requirePinset(o.Pinset, withOutput(files.intercept(next))))
 		return withContextIf(o.ForReads, onlyReads, settings.intercept(proxy.WithConsistency(
 			withAllOwners(withAcks(withWrite(o.Writes, withColdRules(next)))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectLocal(o.Collect, own),
-		"repo/stat": statLocal(kubo, nodes.own, o.Size),
+		"repo/stat": statLocal(kubo, o, nodes.own),
 		"shutdown":  refuseShutdown(kubo),
 		"log/tail":  withLogs(o.Logs, own),
 		"pin/ls":    pinLister(listing),
@@ -120,7 +121,7 @@ func New(o Options) (*API, error) {
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members),
 		"block/get": blocksForMembers(o, members)})
 	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
-	return &API{Clients: checkInput(o, routed)}, nil
+	return &API{Clients: withRelay(checkInput(o, routed))}, nil
 }
 
 // withColdRules marks the requests that do not fill the cache with cold blocks, or ignore it.

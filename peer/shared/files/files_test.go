@@ -39,6 +39,12 @@ type rig struct {
 func newRig(t *testing.T) rig {
 	t.Helper()
 	t.Parallel()
+	return newSerialRig(t)
+}
+
+// newSerialRig is newRig for a test that runs alone.
+func newSerialRig(t *testing.T) rig {
+	t.Helper()
 	host, state := lone.OpenHost(t, t.TempDir())
 	<-state.Ready(t.Context())
 	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,
@@ -52,6 +58,7 @@ func open(t *testing.T, o Options) rig {
 	pins, err := ipfs.NewLocalPins(o.Node, reach.Networks(nil))
 	testkit.Must(t, err)
 	o.Losses, o.HasTree, o.Doubt = pins.Losses, pins.HasTree, pins.Doubt
+	o.IsStoredLeaf = pins.IsStoredLeaf
 	f, err := Open(o)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, f.Close()) })
@@ -62,6 +69,11 @@ func open(t *testing.T, o Options) rig {
 func (r rig) another() rig {
 	o := r.opts
 	o.Node = ipfstest.New(r.t)
+	return r.anotherWith(o)
+}
+
+// anotherWith is another with the given node and options.
+func (r rig) anotherWith(o Options) rig {
 	other := open(r.t, o)
 	r.blocks.members.Admit(o.Node.Identity, "")
 	other.blocks.members.Admit(r.opts.Node.Identity, "")
